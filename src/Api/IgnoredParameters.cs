@@ -54,7 +54,7 @@ internal static class IgnoredParameters
             ("_/ui", _) => name is "application",
             // These refuse every parameter that they do not know.
             ("clear" or "_/txn" or "_/folder" or "_/delete" or "_/take" or "_/backup", _) => true,
-            ("_/history" or "_/histories" or "_/history/policies", _) => true,
+            ("_/history" or "_/histories" or "_/history/policies", _) or ("_/restores", "DELETE") => true,
             _ => false,
         };
 

@@ -50,6 +50,7 @@ public static class KeyValueApi
         services.AddSingleton<BatchEndpoint>();
         services.AddSingleton<TransactionEndpoint>();
         services.AddSingleton<BackupEndpoint>();
+        services.AddSingleton<RestoreEndpoint>();
         services.AddSingleton<DocsEndpoint>();
         services.AddSingleton<WatchMemory>();
         services.AddSingleton<StatusRelay>();

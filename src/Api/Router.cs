@@ -47,6 +47,11 @@ internal sealed class Router(Routes routes, AllowedHosts hosts, Gate gate, Store
             context.Response.Headers["Prefix-Warning"] = "The final * is part of the prefix, and is not a wildcard.";
         if (ProblemOfOrigin(context.Request) is { } foreign) return foreign;
         if (!route.IsMonitoring) engine.Admission.CountServed();
+
+        // Before the token is checked: another cluster would reject that too, and hide the cause.
+        if (!route.IsMonitoring && context.Request.Headers.TryGetValue(DataIdHeader.Name, out var expected)
+            && await CheckDataIdAsync(context, expected.ToString(), application) is { } different)
+            return different;
         var grant = await gate.AdmitAsync(context, route, path, query, application);
         if (grant.Problem is { } refusal) return refusal;
         var client = new ClientId(context.Connection.RemoteIpAddress, grant.Value!.Holder);
@@ -63,6 +68,19 @@ internal sealed class Router(Routes routes, AllowedHosts hosts, Gate gate, Store
             caller = Audited(caller, context, route);
         if (room.Problem is { } noRoom) return noRoom;
         return new ApiRequest(context, route, path, query, caller) { Arrived = arrived };
+    }
+
+    /// <summary>Tells a new client the id of the data, or checks the id that a client sends (rule R177).</summary>
+    private async ValueTask<Problem?> CheckDataIdAsync(HttpContext context, string sent, string? application)
+    {
+        if (sent == DataIdHeader.Ask)
+        {
+            context.Response.Headers[DataIdHeader.Name] = engine.PreferredDataId(application)?.ToString("N");
+            return null;
+        }
+        if (!Guid.TryParseExact(sent, "N", out var expected))
+            return Problems.BadRequest($"The header {DataIdHeader.Name} must be '?', or the id that a node has sent.");
+        return await engine.CheckDataIdAsync(expected, application) is { } refusal ? Problems.Of(refusal) : null;
     }
 
     /// <summary>

@@ -25,7 +25,8 @@ internal sealed class Routes
         KeyEndpoint keys, ListEndpoint listing, WatchEndpoint watch, NodeEndpoint node, WriteEndpoint writes,
         BatchEndpoint batches, BackupEndpoint backups, DocsEndpoint docs, ConsoleEndpoint console,
         TokenEndpoint tokens, MetricsEndpoint metrics, TakeEndpoint takes, PushEndpoint pushes,
-        TransactionEndpoint transactions, FolderEndpoint folders, HistoryEndpoint histories, PolicyEndpoint policies)
+        TransactionEndpoint transactions, FolderEndpoint folders, HistoryEndpoint histories, PolicyEndpoint policies,
+        RestoreEndpoint restores)
     {
         Route[] ofKeys =
         [
@@ -60,6 +61,9 @@ internal sealed class Routes
             new(Post, "_/backup", Role.Read, node.ReportBackupAsync, KeysIn.All),
             new(Post, "_/floor", Role.Admin, writes.RaiseFloorAsync) { ComesInRuns = true },
             new(Post, "_/restore", Role.Admin, backups.RestoreAsync) { ComesInRuns = true },
+            new(Get, "_/restores", Role.Read, restores.ListAsync, KeysIn.All),
+            new(Post, "_/restores", Role.Admin, restores.BeginAsync, KeysIn.All),
+            new(Delete, "_/restores", Role.Admin, restores.EndAsync, KeysIn.All),
         ];
         Route[] ofNode =
         [

@@ -41,6 +41,8 @@ internal sealed class GatewayWatch : IDisposable
     /// </summary>
     private static readonly ConcurrentDictionary<ConnectionContext, EndPoint> InUse = new();
 
+    private object? _dataId;
+
     /// <summary>
     /// A token source for each known gateway. It is canceled while the gateway is silent, which aborts its connection
     /// and any attempt to open one.
@@ -94,6 +96,18 @@ internal sealed class GatewayWatch : IDisposable
     /// <summary>Wraps Orleans' connection factory, so that its connections can be observed and aborted.</summary>
     public IConnectionFactory Around(IConnectionFactory sockets) =>
         sockets as WatchedConnections ?? new WatchedConnections(this, sockets);
+
+    /// <summary>
+    /// The id of the data that this Orleans client saw first, which all its calls name (rule R177); null until then.
+    /// </summary>
+    public Guid? DataId => (Guid?)Volatile.Read(ref _dataId);
+
+    /// <summary>Remembers the data id in a node's status, unless the client has one already.</summary>
+    public void PinData(ClusterStatus status)
+    {
+        if (Guid.TryParse(status.DataId ?? status.ClusterId, out var id))
+            Interlocked.CompareExchange(ref _dataId, id, null);
+    }
 
     public void Dispose() => _isDisposed = true;
 

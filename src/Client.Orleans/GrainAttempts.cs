@@ -243,6 +243,7 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
         {
             Attempt<WatchPage>.Answered(var page, _) => page,
             Attempt<WatchPage>.Busy { Reply: { } page } => page,
+            Attempt<WatchPage>.Busy busy => new() { Unavailable = busy.Reason },
             _ => new() { Unavailable = "no silo could serve it" },
         };
     }
@@ -280,9 +281,17 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
         using var onCancel = cancellation.UnsafeRegister(Cancel, stop);
         using var watched = gateways.WatchCall(expected, stop);
         IsInAttempt.Value = true;
-        StoreContext.KeepOnlyTrace(); // a program's own Orleans client may lack the filter
+        var isStatus = typeof(TReply) == typeof(ClusterStatus); // any cluster may answer that
+        var isSent = false;
         try
         {
+            if (!isStatus && gateways.DataId is null)
+            {
+                StoreContext.Replace(dataId: null);
+                gateways.PinData(await store.GetStatusAsync(stop.Token).WaitAsync(stop.Token).ConfigureAwait(false));
+            }
+            StoreContext.Replace(isStatus ? null : gateways.DataId);
+            isSent = true;
             var reply = await call(store, stop.Token).WaitAsync(stop.Token).ConfigureAwait(false);
             // Orleans sends a call again if its connection closes during the send. Both copies may arrive, and a
             // refusal speaks only for one of them.
@@ -307,11 +316,15 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
         {
             if (cancellation.IsCancellationRequested) throw Attempts.Canceled(e, cancellation);
             Leave(route);
+            // A rejection speaks only for one copy of the call, like a refusal above.
+            if (StoreContext.IsRejection(e) && (closed == gateways.Closed || leavesOpen is null))
+                return Attempt<TResult>.NotServed(e.Message, isOverloaded: false);
             // Orleans looks for a connection before it sends a call, and again only if that connection closes.
             if (FoundNoConnection(e) && closed is not null && closed == gateways.Closed)
                 return new Attempt<TResult>.Busy($"no gateway accepts a connection ({e.Message})", null);
-            if (lost.IsCancellationRequested) return LostWithGateway<TResult>();
+            if (isSent && lost.IsCancellationRequested) return LostWithGateway<TResult>();
             var reason = stop.IsCancellationRequested ? $"no answer within {maxWait.TotalSeconds:0.#} s" : e.Message;
+            if (!isSent) return Attempt<TResult>.NotServed(reason, isOverloaded: false);
             return new Attempt<TResult>.Lost(reason)
             {
                 IsOfGateway = e is OrleansMessageRejectionException or ConnectionFailedException,

@@ -58,8 +58,9 @@ internal sealed class GrainRetries(IServiceProvider services) : IOutgoingGrainCa
 
     public async Task Invoke(IOutgoingGrainCallContext context)
     {
-        if (_isOfStore)
-            StoreContext.KeepOnlyTrace(); // also for Orleans' own calls, such as the one that cancels another
+        // An attempt has set its context. Orleans' own calls, such as the one that cancels another, have not.
+        if (_isOfStore && !(GrainAttempts.IsAttempt && context.Grain is IStoreGrain or ITransactionGrain))
+            StoreContext.Replace(dataId: null);
         var handled = context.Grain switch
         {
             IKeyGrain or IStoreGrain => GrainAttempts.IsAttempt ? null : RetryAsync(context),

@@ -5,7 +5,7 @@ namespace OrleansKv.Client;
 /// <summary>The rules for restoring a key to an earlier revision, shared by the client and 'kv revert'.</summary>
 /// <remarks>
 /// A revert is a read and a compare-and-set, so the nodes need no rule for it, and a retry still has the value if its
-/// revision has left the history. It keeps the old time of expiry, so that locks and sessions do not come back.
+/// revision has left the history. It keeps the old time of expiry, so that a session does not come back.
 /// </remarks>
 internal static class Reverts
 {
@@ -14,6 +14,9 @@ internal static class Reverts
     /// separate clock readings.
     /// </summary>
     private static readonly TimeSpan LifetimeSlack = TimeSpan.FromSeconds(1);
+
+    private static readonly (RevertFate, string) OfLock =
+        (RevertFate.Refused, "The key belongs to a lock, which a revert neither takes away nor gives back.");
 
     /// <summary>
     /// Finds the newest revision that differs from the current one, skipping repeats of the same write.
@@ -37,13 +40,19 @@ internal static class Reverts
     public static (RevertFate Fate, string? Why) Compare(
         Key key, KeyRevision current, KeyRevision? old, DateTimeOffset now)
     {
-        if (old?.Value is not { } value) return (current.Value is null ? RevertFate.Same : RevertFate.Deleted, null);
+        if (old?.Value is not { } value)
+        {
+            if (current.Value is null) return (RevertFate.Same, null);
+            return IsLockClaim(key, current) ? OfLock : (RevertFate.Deleted, null);
+        }
         if (value.Equals(current.Value) && old.ExpiresAt == current.ExpiresAt) return (RevertFate.Same, null);
-        // A lock or a session must not come back after its time.
+        if (IsLockClaim(key, current)) return OfLock;
+        // A session must not come back after its time.
         if (old.ExpiresAt is { } expiry && expiry <= now)
             return (RevertFate.Expired, string.Create(
                 CultureInfo.InvariantCulture,
                 $"Revision {old.Revision} expired at {expiry.UtcDateTime:yyyy-MM-dd'T'HH:mm:ss.fff'Z'}."));
+        if (IsLockClaim(key, old)) return OfLock;
         if (WhyUnwritable(key, value) is { } why) return (RevertFate.Refused, why);
         return (current.Value is null ? RevertFate.Created : RevertFate.Replaced, null);
     }
@@ -64,6 +73,9 @@ internal static class Reverts
             ? new BatchOperation.Set(key.Text, value, unchanged with { ExpiresAt = old.ExpiresAt })
             : new BatchOperation.Delete(key.Text, unchanged);
     }
+
+    private static bool IsLockClaim(Key key, KeyRevision revision) =>
+        LockClaims.IsClaim(key.Text, revision.Value, expires: revision.ExpiresAt is not null);
 
     private static bool IsSameWrite(KeyRevision one, KeyRevision other) => Equals(one.Value, other.Value)
         && (one.Value is null || one.ExpiresAt == other.ExpiresAt

@@ -26,6 +26,9 @@ public interface INodeStore : IKeyValueStore
     /// <summary>Access to the histories of keys; null if this store keeps none.</summary>
     IHistoryStore? Histories => null;
 
+    /// <summary>Access to the state of restores; null if this store keeps none.</summary>
+    IRestoreStore? Restores => null;
+
     /// <summary>Runs a strictly serializable transaction.</summary>
     /// <param name="deadline">
     /// The time by this node's clock at which to give up, or none. The operation timeout applies in any case.

@@ -64,6 +64,9 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
     /// <summary>The highest position among the existing keys; null: they have not been listed.</summary>
     private long? _highest;
 
+    /// <summary>The number above which positions continue after a restore (rule R175).</summary>
+    private long _floor;
+
     /// <summary>
     /// Whether the last attempt wrote nothing, because the stored last position is missing or an entry beyond it
     /// already exists.
@@ -81,6 +84,9 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
     /// <returns>The result of each push.</returns>
     public async Task<Result<WriteResult>[]> RunAsync()
     {
+        if (await engine.RestoreStateAsync(CancellationToken.None) is not { } restores)
+            return ForAll(new WriteResult.NotApplied("No majority of the replicas answered in time."));
+        _floor = restores.FloorOfSequences(_caller.Application);
         var plan = new TransactionPlan([_head], OnlyHead, (states, now) => new(Decide(states, now)))
         {
             MoreKeys = states => LastOf(states[0]) is { } last ? KeysAfter(last) : [],
@@ -106,7 +112,7 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
     /// <returns>The position after which to continue; null if it is unknown, not a number, or too high.</returns>
     private long? LastOf(KeyState head) =>
         (head.Value is { } value ? SequenceKeys.PositionIn(value) : _highest) is { } last
-        && Math.Max(last, _highest ?? 0) is var highest and <= long.MaxValue - MaxPushes
+        && Math.Max(Math.Max(last, _floor), _highest ?? 0) is var highest and <= long.MaxValue - MaxPushes
             ? highest
             : null;
 

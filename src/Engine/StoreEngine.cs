@@ -242,6 +242,10 @@ public sealed class StoreEngine(
     private Refusal? AdmitClear(Caller caller)
     {
         if (RefusalOfClear(caller) is { } refusal) return refusal;
+
+        // The restore would finish without the keys that it has created so far.
+        if (store.Restores?.Known.Blocking(application: null) is { } restore)
+            return new Refusal.RestoreConflict(restore.Describe());
         Audit.Record(caller, Log.ClearRequested);
         return null;
     }

@@ -4,8 +4,8 @@ using Orleans.Runtime;
 namespace OrleansKv.Grains;
 
 /// <summary>
-/// Limits Orleans' request context to the trace headers for a call to the store. Other entries could have types of the
-/// application, which the store lacks, and Orleans closes a connection whose message it cannot read.
+/// Limits Orleans' request context to the trace headers and the data id for a call to the store. Other entries could
+/// have types of the application, which the store lacks, and Orleans closes a connection whose message it cannot read.
 /// </summary>
 internal static class StoreContext
 {
@@ -18,15 +18,29 @@ internal static class StoreContext
         ? trace
         : default;
 
+    /// <summary>The id of the data that the client of this call expects (rule R177); null if it names none.</summary>
+    public static Guid? DataId => RequestContext.Get(DataIdHeader.Name) as Guid?;
+
     /// <summary>
-    /// Replaces the request context with the current trace alone. Call it only from an async method, so that the caller
-    /// of that method keeps its own context.
+    /// Creates the exception by which a node rejects a call because of its data id. Every Orleans client can
+    /// deserialize its type.
     /// </summary>
-    public static void KeepOnlyTrace()
+    public static Exception Rejection(string reason) =>
+        new InvalidOperationException(reason) { Data = { [DataIdHeader.Name] = true } };
+
+    /// <summary>Whether an exception is a <see cref="Rejection"/>, so that its call did nothing.</summary>
+    public static bool IsRejection(Exception e) => e.Data.Contains(DataIdHeader.Name);
+
+    /// <summary>
+    /// Replaces the request context with the current trace and a data id. Call it only from an async method, so that
+    /// the caller of that method keeps its own context.
+    /// </summary>
+    public static void Replace(Guid? dataId)
     {
         RequestContext.Clear();
-        if (Activity.Current is not { IdFormat: ActivityIdFormat.W3C, Id: { } id } span) return;
-        RequestContext.Set(Parent, id);
+        if (dataId is { } id) RequestContext.Set(DataIdHeader.Name, id);
+        if (Activity.Current is not { IdFormat: ActivityIdFormat.W3C, Id: { } parent } span) return;
+        RequestContext.Set(Parent, parent);
         if (span.TraceStateString is { } state) RequestContext.Set(State, state);
     }
 }

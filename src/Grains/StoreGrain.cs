@@ -20,10 +20,13 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
     private Caller Client { get; set; } = ClientCalls.Client;
 
     /// <summary>
-    /// The call filter: identifies the client, for fair sharing under overload, and charges the response's memory.
+    /// The call filter: checks that the client expects this cluster's data, identifies the client for fair sharing
+    /// under overload, and charges the response's memory.
     /// </summary>
     public async Task Invoke(IIncomingGrainCallContext context)
     {
+        if (StoreContext.DataId is { } expected && await engine.CheckDataIdAsync(expected, null) is { } refusal)
+            throw StoreContext.Rejection(refusal.Message);
         var instance = context.SourceId.GetHashCode();
         if (Client.Instance != instance) Client = Client with { Instance = instance };
 #pragma warning disable ORLEANS0014 // the rest uses no state of the grain

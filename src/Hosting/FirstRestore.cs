@@ -16,6 +16,10 @@ namespace OrleansKv.Hosting;
 /// </param>
 internal sealed class FirstRestore(NodeOptions options, ILogger log, Action<int> progress, CancellationToken stop)
 {
+    private bool _hasBegun;
+    private long _restored;
+    private long _locks;
+
     /// <summary>The application whose keys a nonempty backup must contain; null to skip this check.</summary>
     public string? Application { get; init; }
 
@@ -31,32 +35,46 @@ internal sealed class FirstRestore(NodeOptions options, ILogger log, Action<int>
             return;
         }
         var disk = found?.Identity ?? StoreIdentity.New(Guid.Empty, node, Guid.Empty);
-        var answers = await StartupVotersCheck.AskAllAsync(options, disk, stored: null);
-        if (answers.FirstOrDefault(theirs => theirs.Configuration is not null) is { Configuration: { } cluster } peer)
+        while (true)
         {
-            if (RestoredDisks.IsFounder(cluster, node, disk.DiskId)) return;
-            Log.NotRestored(log, node, file ?? "the backup", $"{peer.Node} already belongs to a cluster");
-            if (found?.Origin is not null) folder.Discard();
-        }
-        else if (file is not null)
-        {
-            await LoadAsync(folder, file);
+            var answers = await StartupVotersCheck.AskAllAsync(options, disk, stored: null);
+            var peer = answers.FirstOrDefault(theirs => theirs.Configuration is not null);
+            if (peer is { Configuration: { } cluster })
+            {
+                if (RestoredDisks.IsFounder(cluster, node, disk.DiskId)) return;
+                Log.NotRestored(log, node, file ?? "the backup", $"{peer.Node} already belongs to a cluster");
+                if (found?.Origin is not null) folder.Discard();
+                return;
+            }
+            if (file is null || await TryLoadAsync(folder, file)) return;
+            await FloorAgreement.DelayAsync(stop);
         }
     }
 
-    private async Task LoadAsync(LockedStore folder, string file)
+    /// <summary>Loads the file, unless the folder has it already at the floor that the nodes agree on.</summary>
+    /// <returns>False if a peer has turned out to belong to a cluster.</returns>
+    private async Task<bool> TryLoadAsync(LockedStore folder, string file)
     {
         try
         {
             using var reader = await BackupReader.OpenAsync(file, pipe: null, options.DataFolder, stop);
-            if (folder.Found?.Origin?.Digest == BackupLoad.DigestOf(reader.Header)) return;
-            if (reader.Header.Totals.HighestRevision > Limits.RevisionFloor)
+            var header = reader.Header;
+            if (header.Totals.HighestRevision > Limits.RevisionFloor)
                 throw new FormatException("its revision floor is out of range");
-            Log.Restoring(log, options.Node, reader.Header.Totals.Keys, file, reader.Header.Started);
-            progress(0);
-            folder.Load(options.Node, reader.Header, Entries(reader), reader.Policies());
+            var offer = OfferFor(header, folder.Found?.Origin);
+            await using var agreement = new FloorAgreement(options, offer);
+            if (await agreement.RunAsync(Wait, stop) is not { } floor) return false;
+            if (offer.State == FloorOffer.Stage.Fixed && offer.Floor == floor) return true;
+
+            Log.Restoring(log, options.Node, header.Totals.Keys, file, header.Started);
+            Begin();
+            var settings = reader.Policies().WithRestores(RestoreState.Loaded(reader.DataIds(), floor));
+            header = header with { Totals = header.Totals with { HighestRevision = floor } };
+            folder.Load(options.Node, header, Entries(reader), settings);
             progress(100);
-            Log.Restored(log, options.Node, folder.Found!.Origin!.Rows, file);
+            Log.Restored(log, options.Node, _restored, file);
+            if (_locks > 0) Log.LocksLeftOut(log, options.Node, _locks);
+            return true;
         }
         catch (Exception e) when (e is BadBackupException or FormatException)
         {
@@ -68,6 +86,29 @@ internal sealed class FirstRestore(NodeOptions options, ILogger log, Action<int>
         }
     }
 
+    /// <summary>Offers the floor at which the folder has loaded this backup, or else one by the clock.</summary>
+    private static FloorOffer OfferFor(BackupHeader header, StoreOrigin? loaded)
+    {
+        var digest = BackupLoad.DigestOf(header);
+        if (loaded is { Floor: > 0 } && loaded.Digest == digest)
+            return new(FloorOffer.Stage.Fixed, digest, loaded.Floor);
+#pragma warning disable RS0030 // the store's time needs a cluster
+        return new(FloorOffer.Stage.Proposed, digest, header.FloorAt(TimeProvider.System.GetUtcNow()));
+#pragma warning restore RS0030
+    }
+
+    private void Wait(string nodes)
+    {
+        Log.RestoreWaits(log, options.Node, nodes);
+        Begin();
+    }
+
+    private void Begin()
+    {
+        if (!_hasBegun) progress(0);
+        _hasBegun = true;
+    }
+
     private IEnumerable<BackupItem.Entry> Entries(BackupReader reader)
     {
         var (done, percent, names) = (0L, 0, new SortedSet<string>(StringComparer.Ordinal));
@@ -77,6 +118,8 @@ internal sealed class FirstRestore(NodeOptions options, ILogger log, Action<int>
             if (Application is not null && Applications.NameOf(entry.Key) is { } name) names.Add(name);
             yield return entry;
             if (entry.IsDeleted) continue;
+            if (entry.IsLockClaim) _locks++;
+            else if (!entry.IsTransient) _restored++;
             var now = (int)Math.Min(99, 100 * ++done / Math.Max(1, reader.Header.Totals.Keys));
             if (now > percent) progress(percent = now);
         }

@@ -23,14 +23,18 @@ internal class ReplicaView(ReplicaHost host, StoreEngine engine, NodeBackups bac
 
     public virtual bool IsReady => host.IsReady;
 
-    public virtual ClusterStatus Status => host.Status with
+    public virtual ClusterStatus Status => host.Status.OrProblem(ProblemCodes.RestoreUnfinished, Restoring) with
     {
+        DataId = engine.PreferredDataId(application: null)?.ToString("N"),
         Backup = backups.Status,
         Process = new(
             Environment.ProcessId, engine.Time.GetElapsedTime(_start).TotalSeconds, MemoryBytes(),
             engine.Admission.Served, OwnedShare: null,
             host.Proposers.Grains is null ? null : host.Proposers.Cache.Grains),
     };
+
+    private string? Restoring =>
+        host.Store.Restores?.Known.Unfinished is [var first, ..] ? first.Describe().TrimEnd('.') : null;
 
     public async Task<ControlFailure?> ReplaceDiskAsync(NodeId node) =>
         FailureOf(await host.ChangeVotersAsync(new(Replace: NodeSet.Of(node)), ChangeTimeout));

@@ -13,7 +13,9 @@ public interface IOrleansKvBackups
     /// Writes a backup for RestoreFrom or 'kv restore'. The file gets its name only when it is complete and on the
     /// disk; until then, and after a failure, an older file of that name stays as it was.
     /// </summary>
-    /// <exception cref="IOException">The file cannot be written, or the store has no majority.</exception>
+    /// <exception cref="IOException">
+    /// The file cannot be written, or the store has no majority or cannot take a point-in-time snapshot.
+    /// </exception>
     /// <exception cref="InvalidOperationException">This silo has no replica, or has not started.</exception>
     Task<OrleansKvBackup> WriteFileAsync(string path, CancellationToken cancellationToken = default);
 
@@ -28,10 +30,7 @@ public interface IOrleansKvBackups
 /// <summary>A backup that was written.</summary>
 /// <param name="Keys">The number of keys in the backup.</param>
 /// <param name="Started">When the backup began. It includes every write acknowledged before then.</param>
-/// <param name="IsSnapshot">
-/// Whether the backup is a point-in-time snapshot. If not, as on a nearly full disk, each key was read separately, and
-/// a large state that was being written may be incomplete.
-/// </param>
+/// <param name="IsSnapshot">Always true: a backup fails unless it is a point-in-time snapshot.</param>
 public sealed record OrleansKvBackup(long Keys, DateTimeOffset Started, bool IsSnapshot);
 
 internal sealed class EmbeddedBackups(EmbeddedNode node) : IOrleansKvBackups

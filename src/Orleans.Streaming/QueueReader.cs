@@ -257,7 +257,8 @@ internal sealed class QueueReader : IQueueAdapterReceiver, IDisposable
             if (Cache.HasStarted && head + 1 < Cache.End)
                 throw new OrleansException(
                     $"The queue has been read up to position {Cache.End - 1}, but the store has {head} as its last "
-                    + $"position. Set the key '{SequenceKeys.HeadOf(Store.Name)}' to the higher number.");
+                    + "position. After a restore, the next event corrects this. Otherwise, set the key "
+                    + $"'{SequenceKeys.HeadOf(Store.Name)}' to the higher number.");
             _head = Math.Max(_head, head);
         }
         if (Cache.HasStarted || _head == 0) return Cache.HasStarted;

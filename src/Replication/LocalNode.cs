@@ -28,6 +28,8 @@ internal sealed class LocalNode(
 
     public long ClearEpoch => replica.Store.State.Epoch;
 
+    public Storage.StoreOrigin? Origin => replica.Store.Origin;
+
     public Hello Hello => voters.Hello;
 
     public FrameStamp Stamp => voters.Stamp;

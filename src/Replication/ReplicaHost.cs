@@ -85,7 +85,10 @@ public sealed class ReplicaHost : IAsyncDisposable
         var availability = new Availability(_commits, CatchUp);
         Owners = new(Cluster, _links, availability, Proposers);
         Operations = new(Cluster, Replica, _links, Proposers, keys, maintenance, Owners);
-        Store = new(Cluster, Replica, Operations);
+        Store = new(Cluster, Replica, Operations)
+        {
+            Restores = new ClusterRestores(Cluster, Replica, Operations.Histories, () => _voters.Known?.ClusterId),
+        };
         SystemKeys = new(Cluster, Replica, keys);
         Watches = new(Replica, Operations, Cluster, () => CatchUp.IsFilling ? null : _voters.Voting, IsStalled);
         _voters.VoteLost += Watches.Interrupt;

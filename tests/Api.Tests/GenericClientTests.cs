@@ -54,6 +54,7 @@ public sealed class GenericClientTests : ApiTest
             if (call.Method == "DELETE" && call.Target.StartsWith("/_/histories", StringComparison.Ordinal)
                 && call.Target.Contains("prefix=") == call.Target.Contains("all=true"))
                 ends = [400];
+            if (call.Target.EndsWith("finished=true", StringComparison.Ordinal)) ends = [409]; // it was just abandoned
             Assert.True(ends.Contains(answer.Status), $"{call}: {answer.Status} {answer.Text}");
             count++;
         }

@@ -16,7 +16,7 @@ public sealed class NodeTests : ApiTest
             + "'lag':0,'caughtUp':true,'keys':5,'diskBytes':4096,'silentSeconds':null,'diskFull':null,"
             + "'clockOffsetSeconds':null,'slow':null,'gateway':null,'membership':null}],"
             + "'process':null,'scrub':null,'fill':null,'verification':null,'mode':'orleans','problemCode':null,"
-            + "'certificateExpires':null,'expiringAuthority':null,"
+            + "'dataId':null,'certificateExpires':null,'expiringAuthority':null,"
             + "'featureLevel':null,'disk':null,'applicationKeys':null,"
             + "'refusedRedisCommands':null,'splitRedisCommands':null,'owners':null,"
             + "'voters':null,'change':null,'stuckLock':null,'timeStep':null,'removed':false,"

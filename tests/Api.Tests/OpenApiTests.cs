@@ -28,6 +28,7 @@ public sealed class OpenApiTests : ApiTest
         await ProvokePushesAsync();
         await ProvokeTakesAsync();
         await ProvokeFloorsAsync();
+        await ProvokeRestoresAsync();
         await ProvokeFoldersAsync();
         await ProvokeTransactionsAsync();
         await ProvokeHistoriesAsync();
@@ -287,6 +288,40 @@ public sealed class OpenApiTests : ApiTest
         store.Pages.Enqueue(new([], null, "x"));
         await using var node = await ApiNode.StartAsync(store, View, Clock, l => l.MaxRequestsPerSecond = 2);
         while ((await node.SendAsync("POST", Floor)).Status != 429) store.Pages.Clear();
+    }
+
+    private async Task ProvokeRestoresAsync()
+    {
+        const string Restores = "/_/restores";
+        var store = new MemoryStore(Clock);
+        await using var node = await ApiNode.StartAsync(store, View, Clock);
+        await using var strict = await ApiNode.StartAsync(store, View, Clock, l => l.MaxRequestsPerSecond = 1);
+        var id = Guid.NewGuid();
+        var body = $$"""{"id":"{{id}}","source":"","floor":1,"blocked":[""],"leftOut":[],"dataIds":[]}""";
+        (await node.SendAsync("POST", Restores, Json(body))).Is(204);
+        (await node.SendAsync("GET", Restores)).Is(200);
+        (await node.SendAsync("POST", "/clear")).Is(409);
+        (await node.SendAsync("DELETE", $"{Restores}?id={id}")).Is(204);
+        (await node.SendAsync("DELETE", $"{Restores}?id={id}&finished")).Is(409);
+        (await node.SendAsync("POST", Restores, Json(body))).Is(409);
+        (await node.SendAsync("POST", Restores, Json("{}"))).Is(400);
+        (await node.SendAsync("DELETE", Restores)).Is(400);
+        Func<WriteResult>[] outages =
+        [
+            () => new WriteResult.NotApplied("x"), () => new WriteResult.Unknown("x"),
+            () => throw new InvalidOperationException(),
+        ];
+        foreach (var method in new[] { "GET", "POST", "DELETE" })
+        {
+            var target = method == "DELETE" ? $"{Restores}?id={id}" : Restores;
+            await node.SendAsync(method, target, null, ("Origin", "null"));
+            for (var status = 0; status != 429;) status = (await strict.SendAsync(method, target)).Status;
+            foreach (var outage in outages)
+            {
+                store.Restores.Outage = outage;
+                await node.SendAsync(method, target, method == "POST" ? Json(body) : null);
+            }
+        }
     }
 
     private async Task ProvokeFoldersAsync()

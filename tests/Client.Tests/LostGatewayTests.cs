@@ -90,6 +90,7 @@ public sealed class LostGatewayTests
     private static async Task<T> AttemptAsync<T>(Func<GrainAttempts, Task<T>> attempt, Task answer, bool closes)
     {
         using var gateways = new GatewayWatch(GatewayProbe.NewHealth());
+        gateways.PinData(new("A", "up", true, null, $"{Guid.NewGuid():N}", 1, 1, []));
         using var closed = new CancellationTokenSource();
         var pipe = new Pipe();
         await using var connection = new DefaultConnectionContext

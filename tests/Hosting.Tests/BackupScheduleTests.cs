@@ -49,6 +49,19 @@ public sealed class BackupScheduleTests : IDisposable
     }
 
     [Fact]
+    public async Task Without_a_snapshot_no_backup_is_written_rotated_out_or_counted()
+    {
+        var completed = 0;
+        var node = new BackupSchedule(_node, _engine, _log, () => _store.Epoch, () => Task.FromResult(++completed));
+        await PassHoursAsync(2, node);
+        _store.TakesSnapshots = false;
+        await PassHoursAsync(3, node);
+        Assert.Equal([At(1), At(2)], Files);
+        Assert.Equal(2, completed);
+        Assert.Contains("could not provide a point-in-time snapshot (The disk is full)", node.Status.Problem);
+    }
+
+    [Fact]
     public async Task Copies_other_clusters_and_other_files_are_left_alone()
     {
         await Start(_node).TickAsync(new("aaaaaaaa000000000000000000000001"), () => Task.CompletedTask, default);

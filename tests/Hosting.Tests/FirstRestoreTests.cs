@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.IO.Compression;
 using Microsoft.Extensions.Logging.Abstractions;
 using OrleansKv.Backups;
@@ -10,7 +11,7 @@ using static OrleansKv.TestKit.Stores.BackupFiles;
 
 namespace OrleansKv.Hosting.Tests;
 
-/// <summary>Rule R86, with replicas on disks and their real sockets.</summary>
+/// <summary>Rules R86 and R179, with replicas on disks and their real sockets.</summary>
 [Tier(2)]
 public sealed class FirstRestoreTests : IAsyncLifetime
 {
@@ -20,7 +21,10 @@ public sealed class FirstRestoreTests : IAsyncLifetime
 
     private readonly TempFolder _folder = new();
     private readonly NotedLog _log = new();
-    private readonly Dictionary<NodeId, ReplicaHost> _running = [];
+    private readonly ConcurrentDictionary<NodeId, ReplicaHost> _running = [];
+
+    /// <summary>What each store that was loaded from a backup held before its node started.</summary>
+    private readonly ConcurrentDictionary<NodeId, (StoreOrigin Origin, Dictionary<Key, Register> Rows)> _loaded = [];
     private readonly TaskCompletionSource<Exception> _fatal = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     private readonly Dictionary<NodeId, NodeAddress> _nodes = new[] { A, B, C }.ToDictionary(
@@ -32,6 +36,8 @@ public sealed class FirstRestoreTests : IAsyncLifetime
         _folder["backup"], Floor, Entry("k", 9), Entry("overdue", expiresAt: 1), Entry("_/apps/shop/cluster/members"),
         Entry("_/apps/shop/state"));
 
+    private static long Microseconds => BackupHeader.Microseconds(DateTimeOffset.UtcNow);
+
     public async Task DisposeAsync()
     {
         await StopAsync([.. _running.Keys]);
@@ -39,23 +45,54 @@ public sealed class FirstRestoreTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task All_nodes_get_the_same_entries_above_the_floor_under_a_ballot_below_every_proposers()
+    public async Task All_nodes_get_the_same_entries_above_the_time_under_a_ballot_below_every_proposers()
     {
         await using (var packed = new GZipStream(File.Create(_folder["gz"]), CompressionMode.Compress))
             await packed.WriteAsync(await File.ReadAllBytesAsync(_backup));
-        using var a = await OpenAsync(A, _backup);
-        using var b = await OpenAsync(B, _folder["gz"]);
-        Assert.Equal(["_/apps/shop/state", "k", "overdue"], a.Scan("", null, 10).Select(key => key.Text));
-        Assert.Equal(a.Changes(0, 10), b.Changes(0, 10));
-        foreach (var key in a.Scan("", null, 10))
+        var began = Microseconds;
+        await Task.WhenAll(StartAsync(_backup, A, C), StartAsync(_folder["gz"], B));
+        var (a, b) = (_loaded[A], _loaded[B]);
+        Assert.InRange(a.Origin.Floor, began, Microseconds);
+        Assert.Equal(
+            ["_/apps/shop/state", "_/membership/.history", "k", "overdue"], a.Rows.Keys.Select(key => key.Text));
+        foreach (var (key, row) in a.Rows)
         {
-            var row = a.Read(key)!;
-            Assert.Equal((Floor + 1, ClearEpochs.Of(key, 1)), (row.Entry!.Revision, row.Entry.Epoch));
+            Assert.Equal((a.Origin.Floor + 1, ClearEpochs.Of(key, 1)), (row.Entry!.Revision, row.Entry.Epoch));
             Assert.True(!row.Accepted.IsNone && row.Promised < new TermAllocator(A, () => 1).NewTerm());
-            Assert.Equal(a.ReadCopy(key), b.ReadCopy(key));
         }
-        Assert.Equal((Floor, a.Origin), (a.State.Floor.Revision, b.Origin));
-        Assert.NotEqual(a.Identity.DiskId, b.Identity.DiskId);
+        Assert.Equal(a.Rows, b.Rows);
+        Assert.Equal(a.Origin, b.Origin);
+        Assert.Equal(a.Origin.Floor, _running[A].Replica.Store.State.Floor.Revision);
+    }
+
+    [Fact]
+    public async Task A_held_lock_is_reserved_until_its_saved_expiry_and_its_waiters_are_left_out()
+    {
+        var expiry = DateTimeOffset.UtcNow.AddHours(1).ToUnixTimeMilliseconds();
+        var holder = Entry("locks/a/holder", 1, expiry) with { Value = Value.FromText("""{"value":"old","id":"1"}""") };
+        await FormAsync(await WriteAsync(_backup, Floor, holder, Entry($"locks/a/waiter-{1:D19}", 1, expiry)));
+        var (key, row) = Assert.Single(_loaded[A].Rows, one => one.Key.Text.StartsWith("locks/"));
+        Assert.Equal((holder.Key, expiry), (key, row.Entry!.ExpiresAt));
+        Assert.Contains("reserved by a restore", await GetAsync(B, key.Text));
+        Assert.Contains(_log.Lines, line => line.Contains("left out 2 holders and waiters"));
+    }
+
+    /// <summary>The control of rule R179: with two floors, one ballot would have two revisions.</summary>
+    [Fact]
+    public async Task Disks_with_different_floors_form_no_cluster_until_a_restart_makes_them_agree()
+    {
+        foreach (var node in new[] { A, B, C }) (await OpenAloneAsync(node, _backup)).Dispose();
+        await StartAsync(null, A, B, C);
+        await Poll.UntilAsync("all say why", () => _running.Values.All(
+            node => node.Status.Problem?.Contains("If they have the same backup, restart them") == true));
+        var highest = _loaded[C].Origin;
+        foreach (var node in new[] { A, B })
+        {
+            await StopAsync(node);
+            await StartAsync(_backup, node);
+        }
+        await ReadyAsync(A, B, C);
+        Assert.All(_loaded.Values, disk => Assert.Equal(highest, disk.Origin));
     }
 
     [Fact]
@@ -64,8 +101,8 @@ public sealed class FirstRestoreTests : IAsyncLifetime
         await FormAsync(_backup);
         Assert.Equal(("k", null), (await GetAsync(B, "k"), await GetAsync(B, "overdue")));
         Assert.InRange(_running[A].Replica.Store.Progress(B, _running[B].Replica.Store.Identity.DiskId), 3, 100);
-        Assert.True(await SetAsync("new") > Floor);
-        Assert.Equal(Floor + 2, await SetAsync("k"));
+        Assert.True(await SetAsync("new") > _loaded[A].Origin.Floor);
+        Assert.Equal(_loaded[A].Origin.Floor + 2, await SetAsync("k"));
 
         await StopAsync(A, B, C);
         await StartAsync(await WriteAsync(_folder["other"], 1, Entry("k")), A);
@@ -85,8 +122,8 @@ public sealed class FirstRestoreTests : IAsyncLifetime
     [InlineData(false)]
     public async Task Nodes_with_another_file_or_none_form_no_cluster_until_they_get_the_same(bool hasFile)
     {
-        await StartAsync(_backup, A, B);
-        await StartAsync(hasFile ? await WriteAsync(_folder["other"], Floor, Entry("x")) : null, C);
+        var other = hasFile ? await WriteAsync(_folder["other"], Floor, Entry("x")) : null;
+        await Task.WhenAll(StartAsync(_backup, A, B), StartAsync(other, C));
         await Poll.UntilAsync("all say why", () => _running.Values.All(
             node => node.Status.Problem?.Contains("start all nodes with the same backup") == true));
         Assert.All(_running.Values, node => Assert.Null(node.ClusterId));
@@ -107,8 +144,16 @@ public sealed class FirstRestoreTests : IAsyncLifetime
         using (var beside = await OpenAsync(C, _backup)) Assert.Equal(0, beside.Count);
 
         await StopAsync(A, B);
+        var earlier = _log.Lines.Count;
+        var waiting = OpenAsync(C, _backup);
+        await Poll.UntilAsync("C waits", () => _log.Lines.Skip(earlier).Any(line => line.Contains("C waits for A, B")));
+        await StartAsync(_backup, A);
+        using (var late = await waiting.Soon()) Assert.Equal(0, late.Count);
+
+        await StopAsync(A);
+        (await OpenAloneAsync(C, _backup)).Dispose();
         await StartAsync(_backup, C);
-        Assert.Equal(3, _running[C].Replica.Store.Count);
+        Assert.Equal(4, _running[C].Replica.Store.Count);
         await StartAsync(_backup, A, B);
         Assert.True(await _fatal.Task.Soon() is StartException { IsTransient: true });
         await StopAsync(C);
@@ -129,14 +174,15 @@ public sealed class FirstRestoreTests : IAsyncLifetime
             (await WriteAsync(_folder["high"], long.MaxValue, Entry("a")), "out of range"),
         ];
         foreach (var (file, why) in cases)
-            Assert.Contains(why, (await Assert.ThrowsAsync<StartException>(() => OpenAsync(A, file))).Message);
-        await Assert.ThrowsAsync<OperationCanceledException>(() => OpenAsync(A, _backup, percent =>
+            Assert.Contains(why, (await Assert.ThrowsAsync<StartException>(
+                () => OpenAloneAsync(A, file))).Message);
+        await Assert.ThrowsAsync<OperationCanceledException>(() => OpenAloneAsync(A, _backup, percent =>
         {
             if (percent > 0) throw new OperationCanceledException();
         }));
         Assert.Empty(Directory.GetDirectories(_folder["A"]));
-        using var store = await OpenAsync(A, _backup);
-        Assert.Equal(3, store.Count);
+        using var store = await OpenAloneAsync(A, _backup);
+        Assert.Equal(4, store.Count);
     }
 
     [UnixFact]
@@ -169,22 +215,25 @@ public sealed class FirstRestoreTests : IAsyncLifetime
     private NodeOptions Options(NodeId node, string? restore) =>
         new(node, _folder[$"{node}"], _nodes, Patient.Timing) { Restore = restore };
 
-    private async Task<IAcceptorStore> OpenAsync(NodeId node, string? restore, Action<int>? progress = null)
-    {
-        var options = Options(node, restore);
-        return (await NodeDisk.OpenAsync(options, new(options, _log, progress ?? (_ => { }), default))).Store;
-    }
+    private Task<IAcceptorStore> OpenAsync(NodeId node, string? restore) => OpenAsync(Options(node, restore), null);
 
-    private async Task StartAsync(string? restore, params NodeId[] nodes)
+    /// <summary>Opens a folder as that of a cluster's only node, which agrees on its floor with no other.</summary>
+    private Task<IAcceptorStore> OpenAloneAsync(NodeId node, string restore, Action<int>? progress = null) => OpenAsync(
+        Options(node, restore) with { Nodes = _nodes.Where(one => one.Key == node).ToDictionary() }, progress);
+
+    private async Task<IAcceptorStore> OpenAsync(NodeOptions options, Action<int>? progress) =>
+        (await NodeDisk.OpenAsync(options, new(options, _log, progress ?? (_ => { }), default))).Store;
+
+    private Task StartAsync(string? restore, params NodeId[] nodes) => Task.WhenAll(nodes.Select(async node =>
     {
-        foreach (var node in nodes)
-        {
-            _running[node] = NodeEnvironment.NewReplica(
-                Options(node, restore), await OpenAsync(node, restore), NullLoggerFactory.Instance, TimeProvider.System,
-                e => _fatal.TrySetResult(e));
-            await _running[node].StartAsync();
-        }
-    }
+        var store = await OpenAsync(node, restore).Soon();
+        if (store.Origin is { } origin)
+            _loaded[node] = (origin, store.Scan("", null, 10).ToDictionary(key => key, key => store.Read(key)!));
+        _running[node] = NodeEnvironment.NewReplica(
+            Options(node, restore), store, NullLoggerFactory.Instance, TimeProvider.System,
+            e => _fatal.TrySetResult(e));
+        await _running[node].StartAsync();
+    }));
 
     private async Task FormAsync(string restore)
     {
@@ -196,7 +245,8 @@ public sealed class FirstRestoreTests : IAsyncLifetime
         Poll.UntilAsync("they serve", () => nodes.All(node => _running[node].IsReady));
 
     private Task StopAsync(params NodeId[] nodes) => Task.WhenAll(
-        nodes.Select(node => _running.Remove(node, out var host) ? host.DisposeAsync().AsTask() : Task.CompletedTask));
+        nodes.Select(node =>
+            _running.TryRemove(node, out var host) ? host.DisposeAsync().AsTask() : Task.CompletedTask));
 
     private async Task<string?> GetAsync(NodeId node, string key)
     {

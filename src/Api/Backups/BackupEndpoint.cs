@@ -63,6 +63,7 @@ internal sealed class BackupEndpoint(StoreEngine engine)
         answer.Writer.WriteNumber("restored"u8, run.Value.Created);
         answer.Writer.WriteNumber("existing"u8, run.Value.Existing);
         answer.Writer.WriteNumber("expired"u8, run.Value.Expired);
+        if (run.Value.Locks > 0) answer.Writer.WriteNumber("locks"u8, run.Value.Locks);
         answer.Writer.WriteEndObject();
         await answer.SendAsync(request.Context);
         return null;

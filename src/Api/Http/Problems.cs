@@ -23,6 +23,8 @@ internal static class Problems
             Refusal.TokenExists => As(409, "token-exists", "The token already exists"),
             Refusal.TooManyTokens => As(409, "too-many-tokens", "There are too many tokens"),
             Refusal.NoSnapshot => As(409, "no-snapshot", "There is no snapshot to read"),
+            Refusal.RestoreConflict => As(409, "restore-conflict", "The request conflicts with a restore"),
+            Refusal.DifferentCluster => As(503, "different-cluster", "This cluster does not have the client's data"),
             Refusal.NoSuchToken => As(404, "no-such-token", "There is no such token"),
             Refusal.NotAKey(var name, KeyError.Reserved) => Reserved(name),
             Refusal.KeyTooLong or Refusal.NotAKey(_, KeyError.TooLong) =>

@@ -18,20 +18,39 @@ internal sealed class Backup(Terminal terminal, StoreClient client, ServerChoice
         var status = await StatusAsync(cancellation);
         // The header is written last, and a pipe cannot be rewound.
         using var writer = new BackupWriter(to is null ? OutputFile.Create(options.File) : new PartFile(to));
-        var source = new HttpBackupSource(terminal, client, servers, options.Rate);
+        var source = new HttpBackupSource(terminal, client, servers, options.Rate)
+        {
+            FeatureLevel = status.FeatureLevel,
+        };
         var copy = new BackupCopy(source, writer, client.Access.Application, terminal.Time);
         BackupHeader header;
         await using (var progress = new BulkProgress(terminal, "backup", Expected(status)))
         {
             progress.Every(null, () => (copy.Keys, copy.Keys));
-            header = await copy.RunAsync(Guid.TryParse(status.ClusterId, out var id) ? id : default, cancellation);
+            var cluster = Guid.TryParse(status.ClusterId, out var id) ? id : default;
+            header = await CopyAsync(copy, source, cluster, cancellation);
         }
         if (to is null) RefuseToReplace(); // a file that came meanwhile
         Report(copy, header, writer.Complete(header, options.Replaces));
-        if (status.Backup is not null) await TellClusterAsync(copy.Keys, cancellation);
+        if (header.IsSnapshot && status.Backup is not null) await TellClusterAsync(copy.Keys, cancellation);
         if (copy.Keys == 0 && client.Access.Application is not null)
             terminal.Error.WriteLine(await new ApplicationKeys(client, servers).HasNoKeysAsync(cancellation));
         return ExitCode.Ok;
+    }
+
+    private async Task<BackupHeader> CopyAsync(
+        BackupCopy copy, HttpBackupSource source, Guid cluster, CancellationToken cancellation)
+    {
+        try
+        {
+            return await (options.IsKeyByKey
+                ? copy.RunKeyByKeyAsync(cluster, source.ListAsync(cancellation), cancellation)
+                : copy.RunAsync(cluster, cancellation));
+        }
+        catch (BackupFailedException e)
+        {
+            throw new CliException(ExitCode.Unavailable, $"{e.Message} Check 'kv doctor', and try again.");
+        }
     }
 
     /// <returns>The number of keys; 0 if it is not known, as for one application.</returns>
@@ -70,9 +89,10 @@ internal sealed class Backup(Terminal terminal, StoreClient client, ServerChoice
 
     private void Report(BackupCopy copy, BackupHeader header, long bytes)
     {
-        if (copy.NoSnapshot is { } why)
+        if (!header.IsSnapshot)
             terminal.Error.WriteLine(
-                $"This backup is not a snapshot ({why.TrimEnd('.')}): each key was read at a different time.");
+                "This copy is not a snapshot, and does not count as the last backup: each key was read at a different "
+                + "time.");
         var where = Devices.IsStandardOutput(options.File) ? "" : $" to {options.File}";
         if (options.Json)
             Print.Json(terminal.Out, json =>
@@ -92,4 +112,5 @@ internal sealed class Backup(Terminal terminal, StoreClient client, ServerChoice
 
 /// <param name="Rate">The maximum keys per second; null to use the capacity that clients leave free.</param>
 /// <param name="Replaces">Whether an existing file is replaced.</param>
-internal sealed record BackupRequest(string File, double? Rate, bool Replaces, bool Json);
+/// <param name="IsKeyByKey">Whether the keys are listed, instead of read from a point-in-time snapshot.</param>
+internal sealed record BackupRequest(string File, double? Rate, bool Replaces, bool IsKeyByKey, bool Json);

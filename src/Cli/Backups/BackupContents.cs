@@ -48,7 +48,7 @@ internal sealed record BackupContents(BackupHeader Header, long Expired, long Se
             }
             if (entry.IsDeleted) continue;
             if (entry.ExpiresAt != 0 && entry.ExpiresAt <= limit) expired++;
-            else if ((application ?? owner) == owner && !entry.IsTransient) selected++;
+            else if ((application ?? owner) == owner && !entry.IsTransient && !entry.IsLockClaim) selected++;
         }
         if (application is null || names.Contains(application))
             return new(reader.Header, expired, selected, [.. names]) { HasSequences = hasSequences, Kept = kept };

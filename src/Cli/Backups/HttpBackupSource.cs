@@ -10,13 +10,13 @@ namespace OrleansKv.Cli.Backups;
 internal sealed class HttpBackupSource(Terminal terminal, StoreClient client, ServerChoice servers, double? rate)
     : IBackupSource
 {
-    private const string OldNodes = "the nodes run release 0.3 or older";
-
     /// <summary>
     /// The default keys per second for a backup without a snapshot. Nodes throttle snapshots themselves, but not
     /// listings.
     /// </summary>
     private const double ListingRate = 2000;
+
+    private const int LevelOfRestores = 6;
 
     private readonly Throttle? _snapshotPace = rate is { } given ? new(given, terminal.Time) : null;
     private readonly Throttle _listingPace = new(rate ?? ListingRate, terminal.Time);
@@ -28,6 +28,9 @@ internal sealed class HttpBackupSource(Terminal terminal, StoreClient client, Se
     /// </summary>
     private string _histories = "";
 
+    /// <summary>The feature level of the nodes; null if they do not report one.</summary>
+    public int? FeatureLevel { get; init; }
+
     public async Task<IReadOnlyList<HistoryPolicy>> PoliciesAsync(CancellationToken cancellation)
     {
         var policies = await new HistoryCalls(client, servers).PoliciesAsync(cancellation) ?? [];
@@ -35,9 +38,17 @@ internal sealed class HttpBackupSource(Terminal terminal, StoreClient client, Se
         return policies;
     }
 
+    /// <remarks>
+    /// Older nodes are backed up before an upgrade. They record no restores, and reject the request unless it is an
+    /// admin's.
+    /// </remarks>
+    public async Task<RestoreState> RestoresAsync(CancellationToken cancellation) => FeatureLevel < LevelOfRestores
+        ? RestoreState.Empty
+        : await new RestoreCalls(client, servers).ReadAsync(cancellation);
+
     /// <summary>
     /// Reads a page of a snapshot; a null cursor starts a new snapshot. Each new one tries a different node first,
-    /// because the previous node may run an old release or be short of disk space.
+    /// because the previous node may be short of disk space.
     /// </summary>
     public async Task<SnapshotPage> ReadSnapshotAsync(string? cursor, CancellationToken cancellation)
     {
@@ -47,17 +58,47 @@ internal sealed class HttpBackupSource(Terminal terminal, StoreClient client, Se
         var reply = await client.SendAsync(_reading ?? servers, BackupPages.Request(target), cancellation);
         if (!reply.Succeeded && ProblemText.TypeOf(reply.Body) == "no-snapshot")
             return new SnapshotPage.Failed(ProblemText.Describe(reply));
-        // A node of 0.3 ignores "snapshot": it answers with a page of a listing, and cannot read the cursor.
-        if (reply.Status == 400 && cursor is not null) return new SnapshotPage.Failed(OldNodes);
         var (records, last) = BackupPages.PageOf(reply.Succeeded ? reply : throw StoreClient.FailureOf(reply));
-        if (last is not BackupItem.SnapshotEnd end) return new SnapshotPage.Failed(OldNodes);
+        if (last is not BackupItem.SnapshotEnd end)
+            return new SnapshotPage.Failed($"{reply.Server.Name} sent a listing instead.");
         _reading = servers.StartingAt(reply.Server);
         if (_snapshotPace is not null)
             await _snapshotPace.WaitAsync((int)records.Totals.Keys, reply.Body.Length, cancellation);
         return new SnapshotPage.Read(records, end);
     }
 
-    public async IAsyncEnumerable<IEnumerable<BackupItem.Entry>> ListAsync(
+    /// <summary>
+    /// Lists the client's application, or else the ordinary keys and then all applications, under their stored names.
+    /// Each key is read linearizably, but the listing is not a snapshot.
+    /// </summary>
+    public async IAsyncEnumerable<IReadOnlyList<BackupItem.Entry>> ListAsync(
+        [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        await foreach (var page in ListAsync(client.Access.Application, cancellation)) yield return page;
+        if (client.Access.Application is not null) yield break;
+        foreach (var name in await new ApplicationKeys(client, servers).NamesAsync(cancellation, withHistories: true))
+            await foreach (var page in ListAsync(name, cancellation))
+                yield return page;
+    }
+
+    /// <summary>
+    /// Reads an upper bound for all revisions, including those of deleted keys. A backup is good without it, because a
+    /// restore also continues above the current time.
+    /// </summary>
+    public async Task<long?> HighestRevisionAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            var reply = await client.SendAndCheckAsync(servers, BackupPages.Request("/_/backup?floor"), cancellation);
+            return BackupPages.ItemsOf(reply) is [BackupItem.Floor(var floor)] ? floor : null;
+        }
+        catch (CliException)
+        {
+            return null;
+        }
+    }
+
+    private async IAsyncEnumerable<IReadOnlyList<BackupItem.Entry>> ListAsync(
         string? application, [EnumeratorCancellation] CancellationToken cancellation)
     {
         for (var cursor = ""; cursor is not null;)
@@ -66,39 +107,12 @@ internal sealed class HttpBackupSource(Terminal terminal, StoreClient client, Se
             var reply = await client.SendAndCheckAsync(
                 servers, request with { Application = application }, cancellation);
             var items = BackupPages.ItemsOf(reply);
-            yield return items.OfType<BackupItem.Entry>();
+            yield return [.. items.OfType<BackupItem.Entry>().Select(Stored)];
             cursor = (items[^1] as BackupItem.More)?.Cursor;
             await _listingPace.WaitAsync(items.Count - 1, reply.Body.Length, cancellation);
         }
-    }
 
-    public async Task<IReadOnlyList<string>> ApplicationsAsync(CancellationToken cancellation) =>
-        await new ApplicationKeys(client, servers).NamesAsync(cancellation, withHistories: true);
-
-    /// <summary>
-    /// Reads an upper bound for all revisions, including those of deleted keys. On failure it warns and returns null,
-    /// because a backup without the bound is better than none.
-    /// </summary>
-    public async Task<long?> HighestRevisionAsync(CancellationToken cancellation)
-    {
-        // A node of 0.3 ignores "floor", and answers with a page.
-        var request = BackupPages.Request("/_/backup?floor&limit=1");
-        var why = OldNodes;
-        try
-        {
-            foreach (var server in servers.Servers)
-            {
-                var reply = await client.SendAndCheckAsync(servers.StartingAt(server), request, cancellation);
-                if (BackupPages.ItemsOf(reply) is [BackupItem.Floor(var floor)]) return floor;
-            }
-        }
-        catch (CliException e)
-        {
-            why = e.Message.TrimEnd('.');
-        }
-        terminal.Error.WriteLine(
-            $"The revision floor of this backup does not cover deleted keys ({why}): after a restore, their "
-            + "revisions, ETags and fencing tokens may be issued again.");
-        return null;
+        BackupItem.Entry Stored(BackupItem.Entry entry) =>
+            application is null ? entry : entry with { Key = Applications.Stored(application, entry.Key) };
     }
 }

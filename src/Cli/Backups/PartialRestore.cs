@@ -32,6 +32,11 @@ internal sealed class PartialRestore(
     /// </summary>
     private readonly List<Difference> _chunked = [];
 
+    /// <summary>Whether the keys come from another cluster or application, whose revisions are unrelated.</summary>
+    private bool _isForeign;
+
+    /// <summary>The number above which the restored keys' revisions and sequences continue (rule R175).</summary>
+    private long _floor;
     private bool _hasFloor;
 
     /// <summary>When the last of the expired keys expired.</summary>
@@ -48,17 +53,20 @@ internal sealed class PartialRestore(
         Created,
         Replaced,
 
-        /// <summary>The counter (head) of a sequence was raised to its saved position.</summary>
+        /// <summary>The counter (head) of a sequence was raised above every position issued so far.</summary>
         Advanced,
         Missing,
         Changed,
 
         /// <summary>
-        /// The counter (head) of a sequence is below its saved position. Only a dry run reports this.
+        /// The counter (head) of a sequence could issue a position again. Only a dry run reports this.
         /// </summary>
         Behind,
         Same,
         Expired,
+
+        /// <summary>The saved or the current value is a claim on a lock, so it is not restored.</summary>
+        Lock,
 
         /// <summary>A client wrote the key after it was compared.</summary>
         Conflict,
@@ -70,6 +78,10 @@ internal sealed class PartialRestore(
         const string Again = "Run the same command again to continue.";
         try
         {
+            var cluster = await ClusterIdentity.AskAsync(client, servers, terminal.Time, cancellation);
+            _isForeign = !cluster.IsOf(reader.Header.ClusterId) || options.Application != client.Access.Application;
+            _floor = reader.Header.FloorAt(await _clock.NowAsync(cancellation));
+
             // Restore the counters (heads) of sequences first, so that no push takes the position of a saved entry.
             if (options.Contents.HasSequences) await RestoreAsync(Selected(heads: true), cancellation);
             await RestoreAsync(Selected(heads: false), cancellation);
@@ -146,13 +158,20 @@ internal sealed class PartialRestore(
             {
                 var (fate, unchanged) = found.GetValueOrDefault(line.Key, (Fate.Expired, default));
                 if (fate == Fate.Expired && !(_expired > line.Entry.ExpiresAt)) _expired = line.Entry.ExpiresAt;
-                if (part.IsDryRun || fate is Fate.Same or Fate.Expired || (fate is Fate.Changed && !part.Replaces))
+                if (fate == Fate.Lock && unchanged == Condition.Absent && NeedsReservation(line))
+                {
+                    writes.Add(new(line.Entry.AsReservation(), fate));
+                    continue;
+                }
+                if (part.IsDryRun || fate is Fate.Same or Fate.Expired or Fate.Lock
+                    || (fate is Fate.Changed && !part.Replaces))
                 {
                     if (fate != Fate.Same || part.Contains(line.Key)) Note(line.Key, fate);
                     continue;
                 }
                 var isChunked = LargeStateRestore.HeadOf(line.Entry.Value) is not null;
-                (isChunked ? _chunked : writes).Add(new(line.Entry with { Condition = unchanged }, fate));
+                var entry = line.Entry with { Value = ValueToWrite(line), Condition = unchanged };
+                (isChunked ? _chunked : writes).Add(new(entry, fate));
                 if ((bytes += line.ValueBytes) < RequestBytes) continue;
                 await WriteAsync(writes, cancellation);
                 (writes, bytes) = ([], 0);
@@ -160,6 +179,24 @@ internal sealed class PartialRestore(
             await WriteAsync(writes, cancellation);
         }
     }
+
+    /// <summary>
+    /// Whether a saved holder's lock must not be granted before its expiry. Its own cluster would still have the key if
+    /// it held the lock, but another one cannot know (rule R178).
+    /// </summary>
+    private bool NeedsReservation(ImportLine claim) =>
+        _isForeign && !part.IsDryRun && LockClaims.IsHolderKey(claim.Key);
+
+    /// <summary>The saved value, except that a head skips the positions issued after the backup.</summary>
+    private Value ValueToWrite(ImportLine line) =>
+        line.IsHead && SequenceKeys.PositionIn(line.Entry.Value) < _floor ? Value.FromJson(_floor) : line.Entry.Value;
+
+    /// <summary>
+    /// Whether a sequence's current head could issue a position again. A head from another cluster is safe only once a
+    /// restore has moved it beyond the time of the backup.
+    /// </summary>
+    private bool IsBehind(ImportLine head, Value current) => SequenceKeys.Advances(head.Entry.Value, current)
+        || (_isForeign && SequenceKeys.PositionIn(current) < BackupHeader.Microseconds(reader.Header.Started));
 
     private static IEnumerable<List<ImportLine>> Chunks(IEnumerable<ImportLine> lines)
     {
@@ -222,9 +259,11 @@ internal sealed class PartialRestore(
     private async Task<(Fate Fate, Condition Unchanged)> CompareAsync(
         ImportLine line, BackupItem.Entry? found, CancellationToken cancellation)
     {
-        if (found is null) return (Fate.Missing, Condition.Absent);
+        var isClaim = line.Entry.IsLockClaim;
+        if (found is null) return (isClaim ? Fate.Lock : Fate.Missing, Condition.Absent);
         var ((_, value, expiry), current, unchanged) = (line.Entry, found.Value, Condition.At(found.Revision));
-        if (line.IsHead) return (SequenceKeys.Advances(value, current) ? Fate.Behind : Fate.Same, unchanged);
+        if (isClaim || found.IsLockClaim) return (Fate.Lock, unchanged);
+        if (line.IsHead) return (IsBehind(line, current) ? Fate.Behind : Fate.Same, unchanged);
         if (StateHead.IsNoState(current)) return (StateHead.IsNoState(value) ? Fate.Same : Fate.Missing, unchanged);
         var isSame = current.Equals(value);
         if (LargeStateRestore.HeadOf(value) is { } saved && LargeStateRestore.HeadOf(current) is { } head
@@ -258,18 +297,15 @@ internal sealed class PartialRestore(
     }
 
     /// <summary>
-    /// Makes future revisions of the restored keys exceed those in the backup. This is skipped if the backup is from
-    /// the same cluster and application, where the revisions of a key never repeat.
+    /// Makes future revisions of the restored keys exceed all that their cluster has issued. This is skipped if the
+    /// backup is from the same cluster and application, where the revisions of a key never repeat.
     /// </summary>
     private async Task RaiseFloorAsync(CancellationToken cancellation)
     {
         var (target, named) = (new RestoreTarget(terminal, client, servers), client.Access.Application);
-        var cluster = await target.IdentifyAsync(cancellation);
-        var isForeign = !cluster.IsOf(reader.Header.ClusterId) || options.Application != named;
         string[] prefixes = options.Contents.HasSequences ? [part.Text, SequenceKeys.Heads] : [part.Text];
-        foreach (var prefix in isForeign ? prefixes : [])
-            if (await target.RaiseFloorAsync(reader.Header.Totals.HighestRevision, named, prefix, cancellation)
-                is { } why)
+        foreach (var prefix in _isForeign ? prefixes : [])
+            if (await target.RaiseFloorAsync(_floor, named, prefix, cancellation) is { } why)
                 throw CliException.Usage($"Nothing was restored, because the revision floor cannot be raised: {why}.");
         _hasFloor = true;
     }
@@ -278,6 +314,7 @@ internal sealed class PartialRestore(
     {
         LineEnd.Refused => Fate.Refused,
         LineEnd.Expired => Fate.Expired,
+        _ when write.Found == Fate.Lock => Fate.Lock,
         LineEnd.Kept => Fate.Conflict,
         _ when write.Found == Fate.Missing => Fate.Created,
         _ => write.Found == Fate.Behind ? Fate.Advanced : Fate.Replaced,

@@ -13,6 +13,15 @@ internal sealed record BulkEntry(string Key, Value Value, DateTimeOffset? Expire
 
     /// <summary>The condition for writing the entry. If it fails, the key is left unchanged.</summary>
     public Condition Condition { get; init; }
+
+    /// <summary>For a lock's holder, the cluster that it was exported from; null if that is unknown.</summary>
+    public string? Cluster { get; init; }
+
+    public bool IsLockClaim => LockClaims.IsClaim(Key, Value, expires: ExpiresAt is not null);
+
+    /// <summary>Returns the write that reserves this holder's lock until its expiry, if the lock is free.</summary>
+    public BulkEntry AsReservation() =>
+        this with { Value = LockRecord.Reservation.ToValue(), Condition = Condition.Absent };
 }
 
 /// <summary>
@@ -42,7 +51,7 @@ internal static class BulkLine
     private const string NotUnicode = "a string is not Unicode (an unpaired surrogate)";
 
     private static readonly HashSet<string> Members =
-        ["key", "value", "base64", "contentType", "expiresAt", "encoding", "revision", "status"];
+        ["key", "value", "base64", "contentType", "expiresAt", "encoding", "revision", "status", "cluster"];
 
     /// <exception cref="FormatException">The entry cannot be imported; the message says why.</exception>
     public static BulkEntry Parse(RawEntry entry) =>
@@ -65,6 +74,7 @@ internal static class BulkLine
             var value = ContentOf(members).ToValue();
             return new(KeyArgument.Parse(key).Text, value, ExpiryOf(Text(members, "expiresAt")))
             {
+                Cluster = Text(members, "cluster"),
                 Warnings = DumpEntry.IsAmbiguous(document.RootElement, origin) ? [MayBeBase64]
                     : WarningOfString(members, value) is { } warning ? [warning] : [],
             };

@@ -18,7 +18,8 @@ internal static class BulkWriter
         new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>Writes the line of one entry.</summary>
-    public static void Write(IBufferWriter<byte> output, BackupEntryView entry)
+    /// <param name="cluster">The exported cluster, which the line of a lock's holder names.</param>
+    public static void Write(IBufferWriter<byte> output, BackupEntryView entry, string? cluster)
     {
         var isJson = entry.ContentType.SequenceEqual("application/json"u8) && Utf8.IsValid(entry.Value);
         var value = isJson ? AsListed(entry.Value) : entry.Value;
@@ -44,10 +45,15 @@ internal static class BulkWriter
             }
             if (entry.ExpiresAt != 0)
                 ValueJson.WriteExpiry(writer, DateTimeOffset.FromUnixTimeMilliseconds(entry.ExpiresAt));
+            if (IsLockHolder(entry)) writer.WriteString("cluster", cluster);
             writer.WriteEndObject();
         }
         output.Write("\n"u8);
     }
+
+    public static bool IsLockHolder(BackupEntryView entry) =>
+        entry.ExpiresAt != 0 && Encoding.UTF8.GetString(entry.Key) is var key && LockClaims.IsHolderKey(key)
+        && LockClaims.IsClaim(key, new(entry.Value.ToArray(), Value.Json), expires: true);
 
     /// <summary>Writes the properties of a parsed entry in the export format.</summary>
     public static void WriteMembers(Utf8JsonWriter writer, BulkEntry entry)

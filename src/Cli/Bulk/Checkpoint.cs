@@ -79,18 +79,22 @@ internal enum LineEnd
     /// <summary>The line was not stored, because its position in a sequence already holds a different entry.</summary>
     Occupied,
 
+    /// <summary>The line was not stored, because it or its key's current value is a claim on a lock.</summary>
+    Lock,
+
     /// <summary>An empty line, which is skipped.</summary>
     Blank,
 }
 
 /// <summary>The outcomes of the lines that an import has completed.</summary>
 /// <param name="Lines">All lines up to this one, counted from 1, are completed.</param>
-internal readonly record struct ImportCounts(long Lines, long Imported, long Expired, long Kept = 0, long Occupied = 0)
+internal readonly record struct ImportCounts(
+    long Lines, long Imported, long Expired, long Kept = 0, long Occupied = 0, long Locks = 0)
 {
     public ImportCounts With(LineEnd end) => new(
         Lines + 1, Imported + (end is LineEnd.Imported or LineEnd.Present ? 1 : 0),
         Expired + (end == LineEnd.Expired ? 1 : 0), Kept + (end == LineEnd.Kept ? 1 : 0),
-        Occupied + (end == LineEnd.Occupied ? 1 : 0));
+        Occupied + (end == LineEnd.Occupied ? 1 : 0), Locks + (end == LineEnd.Lock ? 1 : 0));
 }
 
 /// <summary>

@@ -95,12 +95,16 @@ internal sealed class Export(
         var isScreen = _isOutput ? terminal.OutputIsTerminal : Devices.Has(file) && ScreenWriter.IsScreen(file);
         var lines = new ArrayBufferWriter<byte>();
         var name = Encoding.UTF8.GetBytes(file);
+        ClusterIdentity? cluster = null;
         await foreach (var page in BackupPages.ListAsync(client, servers, prefix, cancellation))
         {
+            var hasLocks = false;
+            page.Visit(entry => hasLocks |= BulkWriter.IsLockHolder(entry));
+            if (hasLocks) cluster ??= await ClusterIdentity.AskAsync(client, servers, terminal.Time, cancellation);
             page.Visit(entry =>
             {
                 _isNameOfKeys |= entry.Key.StartsWith(name);
-                BulkWriter.Write(lines, entry);
+                BulkWriter.Write(lines, entry, cluster?.Id);
             });
             var written = isScreen ? ScreenWriter.Escape(lines.WrittenSpan) : lines.WrittenMemory;
             await stream.WriteAsync(written, cancellation);

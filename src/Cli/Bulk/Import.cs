@@ -18,6 +18,7 @@ internal sealed class Import(
         WithoutCluster = options.IsDryRun ? warning => Print.Warning(terminal, warning, options.Json) : null,
     };
 
+    private ClusterIdentity? _cluster;
     private CliException? _fatal;
     private long _bytes;
 
@@ -71,9 +72,9 @@ internal sealed class Import(
     private async Task<Checkpoint> BeginAsync(CancellationToken cancellation)
     {
         if (file is null || options.IsDryRun) return new(default, 0, default, null, 0);
-        var cluster = await ClusterIdentity.AskAsync(client, servers, terminal.Time, cancellation);
+        _cluster = await ClusterIdentity.AskAsync(client, servers, terminal.Time, cancellation);
         _failed.Begin();
-        return Checkpoint.Start(file, cluster).Resume(file);
+        return Checkpoint.Start(file, _cluster).Resume(file);
     }
 
     private async Task PutAllAsync(
@@ -116,11 +117,26 @@ internal sealed class Import(
                 ended.Complete(next.Number, LineEnd.Blank);
             else if (Parse(next) is not { } item)
                 ended.Complete(next.Number, LineEnd.Refused);
+            else if (item.Entry.IsLockClaim && !await NeedsReservationAsync(item.Entry, cancellation))
+                Complete(ended, item, LineEnd.Lock);
             else if (options.IsDryRun)
                 ended.Complete(next.Number, await ShowAsync(item.Entry, cancellation));
             else
-                await lanes[_routes.WorkerOf(item.Key)].AddAsync(item, cancellation);
+                await lanes[_routes.WorkerOf(item.Key)].AddAsync(
+                    item.Entry.IsLockClaim ? item with { Entry = item.Entry.AsReservation() } : item, cancellation);
         }
+    }
+
+    /// <summary>
+    /// Whether an exported holder's lock must not be granted before its expiry. Its own cluster would still have the
+    /// key if it held the lock, but another one cannot know (rule R178).
+    /// </summary>
+    private async Task<bool> NeedsReservationAsync(BulkEntry claim, CancellationToken cancellation)
+    {
+        if (options.IsDryRun || !LockClaims.IsHolderKey(claim.Key)) return false;
+        if (claim.Cluster is null) return true;
+        _cluster ??= await ClusterIdentity.AskAsync(client, servers, terminal.Time, cancellation);
+        return claim.Cluster != _cluster.Id;
     }
 
     private async ValueTask<LineEnd> ShowAsync(BulkEntry entry, CancellationToken cancellation)
@@ -149,16 +165,21 @@ internal sealed class Import(
         }
     }
 
+    private void Complete(CompletedLines ended, ImportLine line, LineEnd end)
+    {
+        if (line.Entry.IsLockClaim && end is not (LineEnd.Refused or LineEnd.Expired)) end = LineEnd.Lock;
+        if (end == LineEnd.Occupied) _warnings.Add(ImportWarnings.Occupied, line.Key);
+        if (end == LineEnd.Lock) _warnings.Add(ImportWarnings.OfLock, line.Key);
+        if (end == LineEnd.Imported && line.Number <= _resumed) Interlocked.Increment(ref _storedAgain);
+        ended.Complete(line.Number, end);
+    }
+
     private async Task WorkAsync(
         int worker, ImportLane lane, CompletedLines ended, CancellationTokenSource stop)
     {
         var importer = new ImportWorker(
-            client, _routes.ServersOf(worker), new(client, _failed.Add, _clock), _resumed, (line, end) =>
-            {
-                if (end == LineEnd.Occupied) _warnings.Add(ImportWarnings.Occupied, line.Key);
-                if (end == LineEnd.Imported && line.Number <= _resumed) Interlocked.Increment(ref _storedAgain);
-                ended.Complete(line.Number, end);
-            });
+            client, _routes.ServersOf(worker), new(client, _failed.Add, _clock), _resumed,
+            (line, end) => Complete(ended, line, end));
         try
         {
             while (await lane.TakeAsync(stop.Token) is { Count: > 0 } lines)
@@ -221,7 +242,8 @@ internal sealed class Import(
 
     private static string Were(long count) => count == 1 ? "was" : "were";
 
-    private long Total(ImportCounts done) => done.Imported + done.Expired + done.Kept + done.Occupied + _failed.Count;
+    private long Total(ImportCounts done) =>
+        done.Imported + done.Expired + done.Kept + done.Occupied + done.Locks + _failed.Count;
 
     private void PrintCounts(ImportCounts done)
     {
@@ -237,6 +259,8 @@ internal sealed class Import(
                 + "To add the entries of the file as well, use 'kv push', or import them under another prefix.");
         if (done.Kept > 0)
             terminal.Error.WriteLine($"{Print.Count(done.Kept, "key")} existed and {Were(done.Kept)} kept.");
+        if (done.Locks > 0)
+            terminal.Error.WriteLine($"{Print.Count(done.Locks, "key")} of locks {Were(done.Locks)} skipped.");
         if (done.Expired > 0)
             terminal.Error.WriteLine(
                 $"{Print.Count(done.Expired, "line")} had expired and {Were(done.Expired)} skipped.");
@@ -253,6 +277,7 @@ internal sealed class Import(
         w.WriteNumber("expired", done.Expired);
         w.WriteNumber("refused", refused);
         if (options.IfAbsent || done.Kept + done.Occupied > 0) w.WriteNumber("kept", done.Kept + done.Occupied);
+        if (done.Locks > 0) w.WriteNumber("locks", done.Locks);
         if (_storedAgain > 0) w.WriteNumber("storedAgain", _storedAgain);
         if (options.IsDryRun) w.WriteBoolean("dryRun", true);
         if (refused > 0 && file is not null) w.WriteString("file", file);

@@ -4,6 +4,7 @@ namespace OrleansKv.Cli.Bulk;
 internal sealed class ImportWarnings(ImportNotes notes, bool showsAll)
 {
     public const string Occupied = "Not imported, because the sequence has another entry at this position";
+    public const string OfLock = "Not imported, because the key belongs to a lock";
 
     /// <summary>
     /// The most warnings of one kind that are shown: more than a settings file has, but not every lease of a large
@@ -32,6 +33,9 @@ internal sealed class ImportWarnings(ImportNotes notes, bool showsAll)
     public void ReportRest()
     {
         foreach (var (warning, count) in _counts.Where(kind => kind.Value > Shown))
-            notes.Warn($"{warning}: {count - Shown:N0} more{(warning == Occupied ? "" : ", which --dry-run lists")}.");
+        {
+            var hint = warning is Occupied or OfLock ? "" : ", which --dry-run lists";
+            notes.Warn($"{warning}: {count - Shown:N0} more{hint}.");
+        }
     }
 }

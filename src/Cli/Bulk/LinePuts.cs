@@ -39,6 +39,8 @@ internal sealed class LinePuts(StoreClient client, Action<FailedLine> failed, St
             var left = await clock.UntilAsync(line.Entry.ExpiresAt, cancellation);
             if (OptionsFor(line, left) is not { } options) ended(line.Number, LineEnd.Expired);
             else if (line.IsHead) ended(line.Number, await AdvanceAsync(line, options, servers, cancellation));
+            else if (options.Condition == Condition.Always && LockClaims.MayBeClaim(line.Key))
+                ended(line.Number, await PutUnlessLockedAsync(line, options, servers, cancellation));
             else puts.Add(new(line, new BatchOperation.Set(line.Key, line.Entry.Value, options).Prepare()));
         }
         // Older nodes take a time of expiry only in a batch.
@@ -88,6 +90,27 @@ internal sealed class LinePuts(StoreClient client, Action<FailedLine> failed, St
     {
         var reply = await client.SendAsync(servers, KeyRequests.Change(put.Operation), cancellation);
         return reply.Status == 412 ? LineEnd.Kept : EndOf(put.Line, reply);
+    }
+
+    /// <summary>Writes data under a key that is named like a lock's, unless a lock is using that key.</summary>
+    private async Task<LineEnd> PutUnlessLockedAsync(
+        ImportLine line, WriteOptions options, ServerChoice servers, CancellationToken cancellation)
+    {
+        while (true)
+        {
+            var read = await client.SendAsync(servers, KeyRequests.Get(Key.From(line.Key), raw: true), cancellation);
+            if (!read.Succeeded && read.Status != 404) return EndOf(line, read);
+            if (read.Succeeded && LockClaims.IsClaim(line.Key, new(read.Body, Value.Json), read.ExpiresAt is not null))
+                return LineEnd.Lock;
+            var unchanged = options with
+            {
+                Condition = read.Succeeded ? Condition.At(read.Revision!.Value) : Condition.Absent,
+                IdempotencyKey = null,
+            };
+            var put = new BatchOperation.Set(line.Key, line.Entry.Value, unchanged).Prepare();
+            var reply = await client.SendAsync(servers, KeyRequests.Change(put), cancellation);
+            if (reply.Status != 412) return EndOf(line, reply);
+        }
     }
 
     /// <summary>

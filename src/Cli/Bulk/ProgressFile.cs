@@ -2,7 +2,7 @@ using OrleansKv.Cli.Http;
 
 namespace OrleansKv.Cli.Bulk;
 
-/// <summary>The file that records how far an import or a restore has come. Both work without it.</summary>
+/// <summary>The file that records how far an import has come. The import works without it.</summary>
 internal static class ProgressFile
 {
     /// <summary>Replaces the file as a whole, so that an interruption leaves the old one or the new one.</summary>
@@ -10,7 +10,7 @@ internal static class ProgressFile
     {
         var whole = path + ".new";
         File.WriteAllBytes(whole, content);
-#pragma warning disable RS0030 // both work without it
+#pragma warning disable RS0030 // the import works without it
         File.Move(whole, path, overwrite: true);
 #pragma warning restore RS0030
     }

@@ -28,16 +28,21 @@ internal static class BackupCommands
         };
         rate.RequireRange(1, 10_000_000, "keys per second");
         var force = new Option<bool>("--force") { Description = "Overwrite the file if it exists." };
+        var keyByKey = new Option<bool>("--key-by-key")
+        {
+            Description = "Read each key separately, if the nodes cannot take a snapshot. The copy is not of one "
+                + "point in time, and may contain part of a transaction.",
+        };
         var options = new ClientOptions(RetryPolicy.Patient(null).Deadline);
         const string does = "Write a point-in-time backup of all keys to a file.";
-        var command = new Command("backup", does) { file, rate, force };
+        var command = new Command("backup", does) { file, rate, force, keyByKey };
         options.AddTo(command);
         command.Options.Add(NewApplication());
         command.SetAction(async (parsed, cancellation) =>
         {
             var chosen = new BackupRequest(
                 parsed.GetRequiredValue(file), parsed.GetResult(rate) is null ? null : parsed.GetValue(rate),
-                parsed.GetValue(force), IsJson(parsed));
+                parsed.GetValue(force), parsed.GetValue(keyByKey), IsJson(parsed));
             var beside = Devices.KeepMessagesOut(terminal, chosen.File);
             using var connection = options.Connect(parsed, beside, RetryPolicy.Patient);
             return await new Backup(beside, connection.Client, connection.Servers, chosen).RunAsync(cancellation);
@@ -47,9 +52,10 @@ internal static class BackupCommands
 
     private static Command Restore(Terminal terminal)
     {
-        var file = new Argument<string>("file")
+        var file = new Argument<string?>("file")
         {
             Description = "A file written by 'kv backup'; - is standard input.",
+            Arity = ArgumentArity.ZeroOrOne,
         };
         var dryRun = new Option<bool>("--dry-run")
         {
@@ -60,18 +66,16 @@ internal static class BackupCommands
             Description = "With --application: restore the application under this name.",
             HelpName = "name",
         };
-        var margin = new Option<long>("--margin")
+        var abandon = new Option<bool>("--abandon")
         {
-            Description = "Advance revisions and sequences by this much, to skip those issued after the backup.",
-            HelpName = "count",
+            Description = "Instead of restoring a file: end an unfinished restore, so that clients can write again.",
         };
-        margin.RequireRange(0, 1e12, "revisions");
         var some = new PartOptions();
         var options = new ClientOptions(RetryPolicy.Patient(null).Deadline);
         const string does = "Restore a backup into an empty cluster, or selected keys into a live one.";
         var command = new Command("restore", does)
         {
-            file, dryRun, some.Key, some.Prefix, some.Replace, margin, rename,
+            file, dryRun, some.Key, some.Prefix, some.Replace, rename, abandon,
         };
         options.AddTo(command);
         command.Options.Add(NewApplication());
@@ -80,13 +84,18 @@ internal static class BackupCommands
             var saved = ApplicationIn(parsed);
             var named = NameInCluster(saved, parsed.GetValue(rename));
             var part = some.Read(parsed, parsed.GetValue(dryRun));
-            if (part is not null && parsed.GetValue(margin) > 0)
-                throw CliException.Usage(
-                    "--margin is for a whole restore, and cannot be combined with --key or --prefix.");
-            using var reader =
-                await BackupInput.OpenAsync(terminal, parsed.GetRequiredValue(file), "restore", cancellation);
+            var path = parsed.GetValue(file);
+            if (parsed.GetValue(abandon))
+            {
+                if (path is not null || part is not null || parsed.GetValue(dryRun) || named != saved)
+                    throw CliException.Usage("--abandon takes no file, --key, --prefix, --as or --dry-run.");
+                using var cluster = options.Connect(parsed, terminal, RetryPolicy.Patient);
+                return await Backups.Restore.AbandonAsync(terminal, cluster.Client, cluster.Servers, cancellation);
+            }
+            if (path is null) throw CliException.Usage("Name the backup file to restore.");
+            using var reader = await BackupInput.OpenAsync(terminal, path, "restore", cancellation);
             var contents = BackupContents.Verify(reader, saved, part, terminal.Time.GetUtcNow(), cancellation);
-            var chosen = new RestoreOptions(contents, saved, IsJson(parsed), parsed.GetValue(margin));
+            var chosen = new RestoreOptions(contents, saved, IsJson(parsed));
             if (part is not null)
             {
                 using var connection = options.Connect(parsed, terminal, RetryPolicy.Patient);

@@ -184,7 +184,8 @@ internal sealed partial class Examination(
         if (node.Problem is { } problem)
             yield return new(
                 $"{char.ToUpperInvariant(problem[0])}{problem[1..].TrimEnd('.')}.", AdviceFor(node),
-                !node.IsOutside() && (!node.Ready || RefusesValues(node)));
+                !node.IsOutside()
+                && (!node.Ready || RefusesValues(node) || node.ProblemCode == ProblemCodes.RestoreUnfinished));
         if (node.FileProblem is { } file)
             yield return new(
                 $"{name} ignores its cluster file: {file}.",

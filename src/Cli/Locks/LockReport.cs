@@ -48,7 +48,8 @@ internal sealed class LockReport(Terminal terminal, IKeyValueClient client, bool
         List<string[]> rows = [["NAME", "TOKEN", "TTL", "WAITERS", "HOLDER"]];
         foreach (var (name, (held, waiters)) in locks)
         {
-            var holder = held is null ? null : LockRecord.Read(held.Value!).HolderAt(held.Revision);
+            var record = held is null ? null : LockRecord.Read(held.Value!);
+            var holder = record is null ? null : new LockHolder(record.Value, record.TokenAt(held!.Revision));
             var shown = terminal.OutputIsTerminal ? Print.Name(name) : Print.Visible(name);
             if (json) PrintJson(terminal, name, holder, w =>
             {

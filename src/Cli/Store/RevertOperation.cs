@@ -14,8 +14,6 @@ internal sealed class RevertOperation(CommandContext context, ServerChoice serve
     /// </summary>
     private const int Together = 32;
 
-    private const string Locks = Client.LockKeys.Prefix;
-
     private readonly HistoryCalls _calls = new(context.Client, servers);
     private readonly Dictionary<Fate, long> _counts = Enum.GetValues<Fate>().ToDictionary(fate => fate, _ => 0L);
     private IReadOnlyList<HistoryPolicy> _policies = [];
@@ -110,14 +108,6 @@ internal sealed class RevertOperation(CommandContext context, ServerChoice serve
     private bool IsIncluded(ListedHistory listed) =>
         SequenceKeys.PrefixOfHead(listed.Key.Text) is null || SequenceKeys.PrefixOfHead(command.Text) is not null;
 
-    /// <summary>
-    /// Whether the key records a lock's holder, and the command does not explicitly target locks. A broad revert must
-    /// neither take a lock from its holder nor return it to an earlier one.
-    /// </summary>
-    private bool IsForeignLock(Key key) => key.Text.StartsWith(Locks, StringComparison.Ordinal)
-        && key.Text.EndsWith("/holder", StringComparison.Ordinal)
-        && !command.Text.StartsWith(Locks, StringComparison.Ordinal);
-
     /// <summary>Reverts keys concurrently, and prints those that completed even if another one fails.</summary>
     private async Task RevertAllAsync(ListedHistory[] keys, CancellationToken cancellation)
     {
@@ -173,8 +163,6 @@ internal sealed class RevertOperation(CommandContext context, ServerChoice serve
         if (target is RevertTarget.Unknown(var why)) return new(key, Fate.Unknown) { Why = why };
         var old = (target as RevertTarget.Kept)?.Revision;
         var outcome = Compare(key, current, old);
-        if (outcome.Fate < Fate.Same && IsForeignLock(key))
-            return outcome with { Fate = Fate.Refused, Why = "It holds a lock, whose owner may be running." };
         return outcome.Fate >= Fate.Same || command.IsDryRun
             ? outcome
             : await WriteAsync(outcome, current, old, cancellation);

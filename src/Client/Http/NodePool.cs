@@ -48,7 +48,7 @@ internal sealed class NodePool : IDisposable
             Warn = logger.CredentialProblem,
         };
         (_application, _prefersOwner) = (access.Application, options.PreferOwner);
-        var attempts = new Attempts(time, options.CreateHandler?.Invoke(), access);
+        var attempts = new Attempts(time, options.CreateHandler?.Invoke(), access) { PinsData = true };
         if (options.LearnNodes || options.CreateHandler is null)
             _probes = new(attempts) { IsGivenStatuses = options.LearnNodes };
         _sender = new(

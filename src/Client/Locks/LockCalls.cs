@@ -135,7 +135,7 @@ public static class LockCalls
     {
         ArgumentNullException.ThrowIfNull(client);
         var read = await client.TryGetAsync(new LockKeys(name).Holder, null, cancellationToken).ConfigureAwait(false);
-        return read.OrThrow() is { } found ? LockRecord.Read(found.Value).HolderAt(found.Revision) : null;
+        return read.OrThrow() is { } found ? LeaderIn(found.Value, found.Revision) : null;
     }
 
     /// <summary>
@@ -165,17 +165,22 @@ public static class LockCalls
         }
     }
 
+    /// <returns>Null while a restore has reserved the lock, because no process holds it then.</returns>
+    private static LockHolder? LeaderIn(Value holder, long revision) =>
+        LockRecord.Read(holder) is var record && record != LockRecord.Reservation
+            ? new(record.Value, record.TokenAt(revision))
+            : null;
+
     private static async IAsyncEnumerable<LockHolder?> LeadersAsync(
         IKeyValueClient client, LockKeys keys, TimeProvider time,
         [EnumeratorCancellation] CancellationToken cancellation)
     {
         LockHolder? last = null;
-        using var signal = new KeySignal(
-            client, keys.Holder, put => LockRecord.Read(put.Value!).HolderAt(put.Revision) != last);
+        using var signal = new KeySignal(client, keys.Holder, put => LeaderIn(put.Value!, put.Revision) != last);
         for (var isKnown = false; ;)
         {
             var read = await client.TryGetAsync(keys.Holder, null, cancellation).ConfigureAwait(false);
-            var leader = read is ReadResult.Found found ? LockRecord.Read(found.Value).HolderAt(found.Revision) : null;
+            var leader = read is ReadResult.Found found ? LeaderIn(found.Value, found.Revision) : null;
             var isAnswered = read is not ReadResult.Unavailable;
             if (isAnswered && (!isKnown || leader != last))
             {

@@ -170,7 +170,7 @@ internal sealed class LockClaim(IKeyValueClient client, string key, LockOptions 
         if (record.Id != _id) return false;
         // The key is ours, but we do not know which request created it, or when. Assume that it has no time left until
         // it is renewed.
-        (Token, _revision, _deadline) = (record.HolderAt(found.Revision).Token, found.Revision, sent);
+        (Token, _revision, _deadline) = (record.TokenAt(found.Revision), found.Revision, sent);
         return true;
     }
 

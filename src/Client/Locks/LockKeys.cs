@@ -1,7 +1,5 @@
-using System.Buffers;
 using System.Globalization;
 using System.Text;
-using System.Text.Json;
 
 namespace OrleansKv.Client;
 
@@ -11,14 +9,14 @@ namespace OrleansKv.Client;
 /// </summary>
 internal sealed class LockKeys
 {
-    public const string Prefix = "locks/";
+    public const string Prefix = LockClaims.Prefix;
 
     /// <summary>
     /// The maximum length of a lock name: half the key limit, which leaves room for the prefix and suffix.
     /// </summary>
     private const int NameBytes = 512;
 
-    private const int TicketDigits = 19;
+    private const int TicketDigits = LockClaims.TicketDigits;
 
     /// <exception cref="ArgumentException">The text is not the name of a lock.</exception>
     public LockKeys(string name)
@@ -33,7 +31,7 @@ internal sealed class LockKeys
     public string Name { get; }
 
     /// <summary>The key that exists while the lock is held. This key alone decides who holds the lock.</summary>
-    public string Holder => $"{Prefix}{Name}/holder";
+    public string Holder => Prefix + Name + LockClaims.HolderSuffix;
 
     /// <summary>
     /// The key that orders waiters. Each writes it once, and uses the new revision as its ticket number.
@@ -41,7 +39,7 @@ internal sealed class LockKeys
     public string Ticket => $"{Prefix}{Name}/ticket";
 
     /// <summary>The prefix of the waiters' keys, which sort by ticket number.</summary>
-    public string Queue => $"{Prefix}{Name}/waiter-";
+    public string Queue => Prefix + Name + LockClaims.WaiterInfix;
 
     public static bool IsName(string name) =>
         Encoding.UTF8.GetByteCount(name) is > 0 and <= NameBytes && Key.TryCreate(Prefix + name, out _, out _);
@@ -61,49 +59,4 @@ internal sealed class LockKeys
     public bool IsWaiterKey(string key) =>
         key.Length == Queue.Length + TicketDigits && key.StartsWith(Queue, StringComparison.Ordinal)
         && !key.AsSpan(Queue.Length).ContainsAnyExceptInRange('0', '9');
-}
-
-/// <summary>The value of the holder's key, as JSON.</summary>
-/// <param name="Id">A unique id of the acquiring call; null if the value was not written by a lock client.</param>
-/// <param name="Token">
-/// The fencing token. Null until the first renewal; until then, the key's revision is the token.
-/// </param>
-internal sealed record LockRecord(string Value, string? Id, long? Token)
-{
-    /// <summary>
-    /// Parses the value of a holder key. A value in another format also holds the lock, and is read as text.
-    /// </summary>
-    public static LockRecord Read(Value stored)
-    {
-        try
-        {
-            using var json = JsonDocument.Parse(stored.Bytes);
-            var root = json.RootElement;
-            if (root.TryGetProperty("value", out var value) && root.TryGetProperty("id", out var id))
-                return new(
-                    value.GetString() ?? "", id.GetString(),
-                    root.TryGetProperty("token", out var token) ? token.GetInt64() : null);
-        }
-        catch (Exception e) when (e is JsonException or InvalidOperationException or FormatException)
-        {
-            // Not JSON, or members of other types.
-        }
-        return new(Encoding.UTF8.GetString(stored.Bytes.Span), null, null);
-    }
-
-    public LockHolder HolderAt(long revision) => new(Value, Token ?? revision);
-
-    public Value ToValue()
-    {
-        var buffer = new ArrayBufferWriter<byte>();
-        using (var json = new Utf8JsonWriter(buffer))
-        {
-            json.WriteStartObject();
-            json.WriteString("value", Value);
-            json.WriteString("id", Id);
-            if (Token is { } token) json.WriteNumber("token", token);
-            json.WriteEndObject();
-        }
-        return new(buffer.WrittenMemory, OrleansKv.Value.Json);
-    }
 }

@@ -127,6 +127,7 @@ internal static class AnswerOrigin
             "/_/health/ready" => Has(body, ("status", text)) && body.IndexOf("\"ready\""u8) > 0,
             "/_/floor" => Has(body, ("cursor", JsonTokenType.None)),
             "/_/restore" => Has(body, ("restored", JsonTokenType.Number), ("existing", JsonTokenType.Number)),
+            "/_/restores" => Has(body, ("unfinished", JsonTokenType.StartArray)),
             _ => Has(body, ("key", text), ("revision", JsonTokenType.Number)),
         };
     }

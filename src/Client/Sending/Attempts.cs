@@ -37,6 +37,9 @@ internal sealed class Attempts : IDisposable
     /// <summary>Null with a handler of the user, which may reach the nodes only through a proxy.</summary>
     private PortCheck? _ports;
 
+    /// <summary>The id of the data that this client saw first; null until a node has sent one.</summary>
+    private string? _dataId;
+
     /// <param name="handler">Null: a handler of its own, disposed with this object.</param>
     /// <param name="access">Null: no credentials. Its certificates are used only without a handler.</param>
     /// <exception cref="IOException">The file of the CA cannot be used.</exception>
@@ -57,6 +60,11 @@ internal sealed class Attempts : IDisposable
     public delegate bool LossCheck(Server server, TimeSpan overdue, bool isConnecting);
 
     public OverdueCalls OverdueCalls { get; }
+
+    /// <summary>
+    /// Whether requests name the data that the first one reached, so that a different cluster rejects them (rule R177).
+    /// </summary>
+    public bool PinsData { get; init; }
 
     /// <summary>How long the first answer took; zero until there is one.</summary>
     public TimeSpan FirstRoundTrip { get; private set; }
@@ -119,7 +127,7 @@ internal sealed class Attempts : IDisposable
         try
         {
             var response = await _http.SendAsync(message, cancellation).ConfigureAwait(false);
-            _ports?.NoteAnswer(server);
+            NoteAnswer(server, response);
             return response;
         }
         catch (HttpRequestException e) when (_ports is not null)
@@ -158,7 +166,7 @@ internal sealed class Attempts : IDisposable
             // The lookup may have taken longer than the margin that a node adds to the age of a retry (rule R60).
             if (request.Age is { } age) KvRequest.SetAge(message, age + start.Elapsed);
             using var response = await _http.SendAsync(message, linked.Token).ConfigureAwait(false);
-            _ports?.NoteAnswer(server);
+            NoteAnswer(server, response);
             var reply = await ReadAsync(server, response, linked.Token).ConfigureAwait(false);
             // A changed method means that the handler followed a redirect, which turns a POST into a GET.
             return (message.Method == request.Method ? reply : reply with { Location = message.RequestUri }, null);
@@ -283,7 +291,16 @@ internal sealed class Attempts : IDisposable
     {
         var message = request.ForApplication(_access.Application).ToMessage(server);
         _access.Authorize(message);
+        if (PinsData) message.Headers.TryAddWithoutValidation(DataIdHeader.Name, _dataId ?? DataIdHeader.Ask);
         return message;
+    }
+
+    private void NoteAnswer(Server server, HttpResponseMessage response)
+    {
+        _ports?.NoteAnswer(server);
+        if (_dataId is null && response.Headers.NonValidated.TryGetValues(DataIdHeader.Name, out var sent)
+            && Guid.TryParseExact(sent.ToString(), "N", out var id))
+            Interlocked.CompareExchange(ref _dataId, id.ToString("N"), null);
     }
 
     private SocketsHttpHandler NewHandler(Access access)

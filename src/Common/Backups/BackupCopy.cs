@@ -12,45 +12,32 @@ public interface IBackupSource
     Task<SnapshotPage> ReadSnapshotAsync(string? cursor, CancellationToken cancellation);
 
     /// <summary>
-    /// Lists the keys and values page by page. Each key is read linearizably, but the listing is not a snapshot.
-    /// </summary>
-    /// <param name="application">The application whose keys are listed; null for the ordinary keys.</param>
-    IAsyncEnumerable<IEnumerable<BackupItem.Entry>> ListAsync(string? application, CancellationToken cancellation);
-
-    /// <summary>The applications that have keys.</summary>
-    Task<IReadOnlyList<string>> ApplicationsAsync(CancellationToken cancellation);
-
-    /// <summary>
     /// Reads the history policies that the caller may see, for the ordinary keys and for all applications.
     /// </summary>
-    Task<IReadOnlyList<HistoryPolicy>> PoliciesAsync(CancellationToken cancellation) =>
-        Task.FromResult<IReadOnlyList<HistoryPolicy>>([]);
+    Task<IReadOnlyList<HistoryPolicy>> PoliciesAsync(CancellationToken cancellation);
+
+    /// <summary>Reads what restores have left in the cluster, as far as it concerns the keys to copy.</summary>
+    Task<RestoreState> RestoresAsync(CancellationToken cancellation);
 
     /// <returns>A number that no revision issued so far exceeds; null if it cannot be determined.</returns>
     Task<long?> HighestRevisionAsync(CancellationToken cancellation);
 }
 
-/// <summary>
-/// Copies a store into a backup: from a point-in-time snapshot if possible, and otherwise key by key.
-/// </summary>
+/// <summary>Copies a store into a backup: from a point-in-time snapshot, or on request key by key.</summary>
 /// <param name="application">The application to copy; null copies the whole store.</param>
 public sealed class BackupCopy(IBackupSource source, BackupWriter writer, string? application, TimeProvider time)
 {
-    /// <summary>
-    /// How often a snapshot is tried before copying key by key: once at each of three nodes, and once more.
-    /// </summary>
+    /// <summary>How often a snapshot is tried: once at each of three nodes, and once more.</summary>
     private const int MaxCuts = 4;
 
     private readonly DateTimeOffset _started = time.GetUtcNow();
     private BackupTotals _totals;
     private bool _hasApplications;
     private bool _hasHistories;
+    private bool _hasDataIds;
 
     /// <summary>The number of keys copied so far. Any thread may read it.</summary>
     public long Keys => _totals.Keys;
-
-    /// <summary>Why the backup is not a point-in-time snapshot; null if it is one.</summary>
-    public string? NoSnapshot { get; private set; }
 
     /// <summary>
     /// The number of keys on which the replicas' snapshots disagreed. Their last write may not have been acknowledged
@@ -63,46 +50,83 @@ public sealed class BackupCopy(IBackupSource source, BackupWriter writer, string
     /// </summary>
     public bool CoversDeleted { get; private set; }
 
+    /// <summary>Copies a point-in-time snapshot.</summary>
     /// <returns>The header, for <see cref="BackupWriter.Complete"/>.</returns>
+    /// <exception cref="BackupFailedException">There is no snapshot, or a restore is unfinished.</exception>
     public async Task<BackupHeader> RunAsync(Guid clusterId, CancellationToken cancellation)
     {
-        var policies = PolicyTable.Of((await source.PoliciesAsync(cancellation))
-            .Where(policy => application is null || policy.Application == application));
-        await BeginAsync(policies, cancellation);
-        for (var cuts = 0; cuts < MaxCuts; cuts++)
+        var settings = await ReadSettingsAsync(clusterId, cancellation);
+        for (var cuts = 1; ; cuts++)
         {
-            if ((NoSnapshot = await TryCopySnapshotAsync(cancellation)) is null) break;
+            await BeginAsync(settings, cancellation);
+            if (await TryCopySnapshotAsync(cancellation) is not { } reason) break;
+            if (cuts == MaxCuts)
+                throw new BackupFailedException(
+                    $"the nodes could not provide a point-in-time snapshot ({reason.TrimEnd('.')})");
             writer.Restart();
             (_totals, Disputed) = (default, 0);
-            await BeginAsync(policies, cancellation);
         }
-        if (NoSnapshot is not null) await CopyKeyByKeyAsync(cancellation);
-        // A snapshot of the whole store has seen every revision. Otherwise ask for the highest revision now, at the
-        // end, so that it also covers the keys that were deleted during the backup.
-        var floor = NoSnapshot is null && application is null ? 0 : await source.HighestRevisionAsync(cancellation);
-        CoversDeleted = floor is not null;
-        RaiseFloor(floor ?? 0);
-        return new(clusterId, _started, time.GetUtcNow(), _totals, default) { Version = Version };
+        return await EndAsync(clusterId, isSnapshot: true, cancellation);
     }
 
-    /// <summary>
-    /// The oldest file format that can hold this backup, so that older releases can read it if possible.
-    /// </summary>
-    private int Version => (NoSnapshot is null, _hasHistories) switch
+    /// <summary>Copies a listing, in which each key is read at a different time.</summary>
+    /// <param name="pages">The entries under their stored names, in the order of a backup file.</param>
+    /// <inheritdoc cref="RunAsync" path="/returns"/>
+    /// <exception cref="BackupFailedException">A restore is unfinished.</exception>
+    public async Task<BackupHeader> RunKeyByKeyAsync(
+        Guid clusterId, IAsyncEnumerable<IReadOnlyList<BackupItem.Entry>> pages, CancellationToken cancellation)
     {
-        (true, true) => BackupHeader.OfOneInstantWithHistories,
-        (true, false) => BackupHeader.OfOneInstant,
-        (false, true) => BackupHeader.WithHistories,
-        (false, false) => _hasApplications ? BackupHeader.WithApplications : 1,
-    };
+        await BeginAsync(await ReadSettingsAsync(clusterId, cancellation), cancellation);
+        await foreach (var page in pages.WithCancellation(cancellation))
+        {
+            _hasApplications |= page.Any(entry => entry.Key.IsOfApplication);
+            await WriteAsync(BackupRecords.Of(page), cancellation);
+        }
+        return await EndAsync(clusterId, isSnapshot: false, cancellation);
+    }
 
-    private async Task BeginAsync(PolicyTable policies, CancellationToken cancellation)
+    /// <summary>Reads the history policies and the data ids, which precede the entries in the file.</summary>
+    private async Task<PolicyTable> ReadSettingsAsync(Guid clusterId, CancellationToken cancellation)
     {
-        _hasHistories = policies.Policies.Count > 0;
-        if (!_hasHistories) return;
+        var restores = await RefuseUnfinishedRestoreAsync(cancellation);
+        var policies = await source.PoliciesAsync(cancellation);
+        return PolicyTable.Of(policies.Where(policy => application is null || policy.Application == application))
+            .WithRestores(restores.ForBackup(clusterId, application));
+    }
+
+    /// <summary>A half-restored store is in a state that the data never had, so it must not be backed up.</summary>
+    private async Task<RestoreState> RefuseUnfinishedRestoreAsync(CancellationToken cancellation)
+    {
+        var restores = await source.RestoresAsync(cancellation);
+        var isBlocked = application is null
+            ? restores.Unfinished.Any(restore => restore.Blocked.Count > 0)
+            : restores.Blocking(application) is not null;
+        return isBlocked ? throw new BackupFailedException("a restore is unfinished") : restores;
+    }
+
+    private async Task BeginAsync(PolicyTable settings, CancellationToken cancellation)
+    {
+        _hasHistories = settings.Policies.Count > 0;
+        _hasDataIds = settings.Restores.DataIds.Count > 0;
+        if (!_hasHistories && !_hasDataIds) return;
         var record = new ArrayBufferWriter<byte>();
-        BackupCodec.Write(record, new BackupItem.Policies(policies));
+        BackupCodec.Write(record, new BackupItem.Policies(settings));
         await writer.WriteAsync(record.WrittenMemory, cancellation);
+    }
+
+    private async Task<BackupHeader> EndAsync(Guid clusterId, bool isSnapshot, CancellationToken cancellation)
+    {
+        await RefuseUnfinishedRestoreAsync(cancellation); // one may have begun just before the snapshot
+
+        // A snapshot of the whole store has seen every revision. Otherwise ask for the highest revision now, at the
+        // end, so that it also covers the keys that were deleted during the backup.
+        var floor = isSnapshot && application is null ? 0 : await source.HighestRevisionAsync(cancellation);
+        CoversDeleted = floor is not null;
+        RaiseFloor(floor ?? 0);
+        return new(clusterId, _started, time.GetUtcNow(), _totals, default)
+        {
+            Version = BackupHeader.VersionFor(isSnapshot, _hasApplications, _hasHistories, _hasDataIds),
+        };
     }
 
     /// <summary>Takes a point-in-time snapshot and copies all its pages to the file.</summary>
@@ -124,24 +148,8 @@ public sealed class BackupCopy(IBackupSource source, BackupWriter writer, string
         }
     }
 
-    private async Task CopyKeyByKeyAsync(CancellationToken cancellation)
-    {
-        await CopyAsync(application);
-        if (application is not null) return;
-        foreach (var name in await source.ApplicationsAsync(cancellation)) await CopyAsync(name);
-
-        async Task CopyAsync(string? owner)
-        {
-            await foreach (var page in source.ListAsync(owner, cancellation))
-            {
-                _hasApplications |= owner is not null && page.Any();
-                await WriteAsync(Stored(page, owner), cancellation);
-            }
-        }
-    }
-
-    private static BackupRecords Stored(IEnumerable<BackupItem.Entry> entries, string? owner) => BackupRecords.Of(
-        owner is null ? entries : entries.Select(entry => entry with { Key = Applications.Stored(owner, entry.Key) }));
+    private static BackupRecords Stored(IEnumerable<BackupItem.Entry> entries, string owner) =>
+        BackupRecords.Of(entries.Select(entry => entry with { Key = Applications.Stored(owner, entry.Key) }));
 
     private async Task WriteAsync(BackupRecords records, CancellationToken cancellation)
     {
@@ -153,3 +161,6 @@ public sealed class BackupCopy(IBackupSource source, BackupWriter writer, string
     private void RaiseFloor(long revision) =>
         _totals = _totals with { HighestRevision = Math.Max(_totals.HighestRevision, revision) };
 }
+
+/// <summary>Thrown when the store cannot provide a consistent backup now. No file was written or replaced.</summary>
+public sealed class BackupFailedException(string why) : IOException($"No backup was written, because {why}.");

@@ -27,7 +27,13 @@ public sealed record BackupHeader(
     /// <summary>The format version of a point-in-time backup that has histories or history policies.</summary>
     public const int OfOneInstantWithHistories = 5;
 
-    private const int Latest = OfOneInstantWithHistories;
+    /// <summary>The format version of a key-by-key backup that lists its data ids, and may have histories.</summary>
+    public const int WithDataIds = 6;
+
+    /// <summary>The format version of a point-in-time backup that lists its data ids, and may have histories.</summary>
+    public const int OfOneInstantWithDataIds = 7;
+
+    private const int Latest = OfOneInstantWithDataIds;
     private const int Checksum = Bytes - sizeof(uint);
 
     /// <summary>
@@ -37,9 +43,37 @@ public sealed record BackupHeader(
 
     public int Version { get; init; } = 1;
 
-    public bool IsSnapshot => Version is OfOneInstant or OfOneInstantWithHistories;
+    public bool IsSnapshot => Version is OfOneInstant or OfOneInstantWithHistories or OfOneInstantWithDataIds;
 
     public bool HasHistories => Version >= WithHistories;
+
+    /// <summary>The oldest format that can hold a backup, so that older releases can read it if possible.</summary>
+    public static int VersionFor(bool isSnapshot, bool hasApplications, bool hasHistories, bool hasDataIds)
+    {
+        if (hasDataIds) return isSnapshot ? OfOneInstantWithDataIds : WithDataIds;
+        if (hasHistories) return isSnapshot ? OfOneInstantWithHistories : WithHistories;
+        if (isSnapshot) return OfOneInstant;
+        return hasApplications ? WithApplications : 1;
+    }
+
+    /// <summary>
+    /// The revision floor of a restore at the given time: an upper bound for every revision and sequence position that
+    /// the backed-up cluster, or an earlier restore of this file, has issued by then (rule R175).
+    /// </summary>
+    /// <remarks>
+    /// No key changes a million times per second, so no counter outruns the time in microseconds. A saved floor that
+    /// was set above that time is advanced at the same rate.
+    /// </remarks>
+    public long FloorAt(DateTimeOffset now)
+    {
+        var saved = Math.Min(Totals.HighestRevision, Limits.RevisionFloor);
+        var advanced = saved + Math.Max(0, Microseconds(now) - Microseconds(Started));
+        return Math.Min(Math.Max(Microseconds(now), advanced), Limits.RevisionFloor);
+    }
+
+    /// <summary>Converts a time to microseconds since 1970.</summary>
+    public static long Microseconds(DateTimeOffset time) =>
+        (time - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
 
     public byte[] ToBytes()
     {

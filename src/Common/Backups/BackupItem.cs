@@ -36,9 +36,25 @@ public abstract record BackupItem
         /// Whether the key describes the silos that were running at backup time. A restore skips such keys.
         /// </summary>
         public bool IsTransient => Applications.IsTransient(Key);
+
+        /// <summary>Whether the entry is a process's claim on a lock, as its holder or as a waiter.</summary>
+        public bool IsLockClaim => LockClaims.IsClaim(Applications.Plain(Key).Text, Value, expires: ExpiresAt != 0);
+
+        /// <summary>
+        /// Returns the entry that a restore stores for this one. A lock's holder is replaced by a reservation with the
+        /// same expiry, because that holder may still be running (rule R178).
+        /// </summary>
+        /// <returns>Null for a waiter, which is left out.</returns>
+        public Entry? AsRestored()
+        {
+            if (!IsLockClaim) return this;
+            return LockClaims.IsHolderKey(Applications.Plain(Key).Text)
+                ? this with { Value = LockRecord.Reservation.ToValue(), History = default }
+                : null;
+        }
     }
 
-    /// <summary>The history policies. If a file has them, they are its first record.</summary>
+    /// <summary>The history policies and the data ids. If a file has either, this is its first record.</summary>
     public sealed record Policies(PolicyTable Table) : BackupItem;
 
     /// <summary>The record that ends a page when more keys follow, with the cursor of the next page.</summary>

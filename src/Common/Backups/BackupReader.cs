@@ -104,6 +104,13 @@ public sealed class BackupReader : IDisposable
         return (first as BackupItem.Policies)?.Table ?? PolicyTable.Empty;
     }
 
+    /// <summary>
+    /// Reads the ids by which clients know the data in this backup. If the file lists none, that is its cluster's id.
+    /// </summary>
+    /// <inheritdoc cref="Entries" path="/exception"/>
+    public IReadOnlyList<DataId> DataIds() =>
+        Policies().Restores.DataIds is { Count: > 0 } listed ? listed : [new(Header.ClusterId)];
+
     public void Dispose() => _file.Dispose();
 
     private BufferedStream OpenBody()

@@ -2,7 +2,10 @@ using System.Text;
 
 namespace OrleansKv;
 
-/// <summary>All history policies of a cluster. The table is stored in one system key, and in backups.</summary>
+/// <summary>
+/// The settings that every write must follow: all history policies of a cluster, and the state of its restores. They
+/// share one system key, so that one lease covers both (rule R132). Backups have the table too.
+/// </summary>
 public sealed class PolicyTable
 {
     /// <summary>
@@ -11,14 +14,18 @@ public sealed class PolicyTable
     /// </summary>
     public static readonly Key Key = Key.TryCreateAny("_/membership/.history", out var key, out _) ? key : default;
 
-    public static readonly PolicyTable Empty = new([], 0);
+    public static readonly PolicyTable Empty = new([], RestoreState.Empty, 0);
+
+    /// <summary>The byte that ends the policies if a state follows. No application's name has this length.</summary>
+    private const byte RestoresMark = 0x7F;
 
     /// <summary>The rule of each policy with its stored prefix, longest first, so that the first match wins.</summary>
     private readonly (string Prefix, bool IsOfApplication, HistoryRule Rule)[] _rules;
     private readonly HistoryRule _uncovered;
 
-    private PolicyTable(IEnumerable<HistoryPolicy> policies, long version)
+    private PolicyTable(IEnumerable<HistoryPolicy> policies, RestoreState restores, long version)
     {
+        Restores = restores;
         Policies = [.. policies.OrderBy(one => one.Application is not null).ThenBy(StoredPrefix, KeyOrder.Instance)];
         (Version, _uncovered) = (version, new(version, 0, 0));
         _rules =
@@ -34,10 +41,12 @@ public sealed class PolicyTable
     /// </summary>
     public IReadOnlyList<HistoryPolicy> Policies { get; }
 
+    public RestoreState Restores { get; }
+
     /// <summary>The revision of the system key from which this table was read; 0 if there is none.</summary>
     public long Version { get; }
 
-    public static PolicyTable Of(IEnumerable<HistoryPolicy> policies) => new(policies, 0);
+    public static PolicyTable Of(IEnumerable<HistoryPolicy> policies) => new(policies, RestoreState.Empty, 0);
 
     /// <summary>Decodes a table of policies. src/Common/Backups/FORMAT.md describes the encoding.</summary>
     /// <exception cref="FormatException">They are not a table of policies.</exception>
@@ -47,14 +56,16 @@ public sealed class PolicyTable
         var policies = new List<HistoryPolicy>();
         try
         {
-            while (from.BaseStream.Position < bytes.Length) policies.Add(ReadPolicy(from));
+            while (bytes[(int)from.BaseStream.Position..] is [not RestoresMark, ..]) policies.Add(ReadPolicy(from));
         }
         catch (Exception e) when (e is IOException or ArgumentException)
         {
             throw new FormatException("a history policy is cut off, or has a number that is out of range", e);
         }
+        var rest = bytes[(int)from.BaseStream.Position..];
+        var restores = rest.IsEmpty ? RestoreState.Empty : RestoreState.Read(rest[1..]);
         return policies.Count <= Limits.HistoryPolicies && policies.DistinctBy(StoredPrefix).Count() == policies.Count
-            ? new(policies, version)
+            ? new(policies, restores, version)
             : throw new FormatException("the history policies are too many, or name a prefix twice");
     }
 
@@ -70,8 +81,11 @@ public sealed class PolicyTable
             to.Write(policy.Age?.WholeMilliseconds() ?? 0);
             to.Write(policy.Since?.ToUnixTimeMilliseconds() ?? 0);
         }
+        if (!Restores.IsEmpty) to.Write([RestoresMark, .. Restores.ToBytes()]);
         return bytes.ToArray();
     }
+
+    public PolicyTable WithRestores(RestoreState restores) => new(Policies, restores, 0);
 
     /// <summary>
     /// Returns a table with this policy added. If it replaces one with the same prefix, the original start time is
@@ -82,10 +96,11 @@ public sealed class PolicyTable
     {
         var old = Find(policy.Application, policy.Prefix);
         if (old is null && Policies.Count == Limits.HistoryPolicies) return null;
-        return Of(Policies.Where(one => one != old).Append(policy with { Since = old?.Since ?? policy.Since }));
+        var added = policy with { Since = old?.Since ?? policy.Since };
+        return new(Policies.Where(one => one != old).Append(added), Restores, 0);
     }
 
-    public PolicyTable Without(HistoryPolicy policy) => Of(Policies.Where(one => one != policy));
+    public PolicyTable Without(HistoryPolicy policy) => new(Policies.Where(one => one != policy), Restores, 0);
 
     /// <returns>Null if no policy has exactly this prefix.</returns>
     public HistoryPolicy? Find(string? application, string prefix) =>

@@ -44,6 +44,12 @@ public sealed record ClusterStatus(
     internal ClusterStatus OrProblem(string code, string? text) =>
         Problem is null && text is not null ? this with { Problem = text, ProblemCode = code } : this;
 
+    /// <summary>
+    /// The id by which new clients know the ordinary keys: <see cref="ClusterId"/>, or after a restore, the id of the
+    /// restored data. Null until the node knows a cluster.
+    /// </summary>
+    public string? DataId { get; init; }
+
     /// <summary>When the answering node's certificate, or a CA in its chain, expires; null without TLS.</summary>
     public DateTimeOffset? CertificateExpires { get; init; }
 

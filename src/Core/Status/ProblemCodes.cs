@@ -18,6 +18,7 @@ internal static class ProblemCodes
     public const string DiskHangs = "disk-hangs";
     public const string DiskFailed = "disk-failed";
     public const string DisksFull = "disks-full";
+    public const string RestoreUnfinished = "restore-unfinished";
     public const string VoterChangeWaiting = "voter-change-waiting";
     public const string NoAddress = "no-address";
     public const string ReplicasDiffer = "replicas-differ";

@@ -67,6 +67,15 @@ public abstract record Refusal(string Message)
     /// <summary>A point-in-time backup cannot begin, or the snapshots that it was reading are lost.</summary>
     public sealed record NoSnapshot(string Message) : Refusal(Message);
 
+    /// <summary>The call conflicts with an unfinished restore, or with the way that a restore has ended.</summary>
+    public sealed record RestoreConflict(string Message) : Refusal(Message);
+
+    /// <summary>The client has used a cluster whose data this one does not have (rule R177).</summary>
+    public sealed record DifferentCluster(Guid Expected, Guid Found) : Refusal(
+        $"This is a different or emptied cluster: the client has used the data {Expected:N}, and found the cluster "
+        + $"{Found:N}. Correct the address, or finish restoring a backup of that data here. To use this cluster as it "
+        + "is, restart the client.");
+
     /// <summary>No majority answered a read that the call needs.</summary>
     public sealed record Unavailable(string Message) : Refusal(Message);
 }

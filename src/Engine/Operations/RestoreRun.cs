@@ -29,12 +29,14 @@ public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency id
             if ((engine.RefusalOf(unlimited, entry.Key, mustExist: true) ?? RefusalOfHistory(entry)) is { } refusal)
                 return refusal;
         if (idempotency.Age != TimeSpan.Zero)
-            await engine.Store.NoteRetriesAsync(entries.Select(Creation), cancellation);
+            await engine.Store.NoteRetriesAsync(
+                entries.Select(entry => Creation(entry.AsRestored() ?? entry)), cancellation);
         var outcomes = await engine.Admission.InBulkAsync(concurrent => BatchSchedule.RunAsync(
             entries, entry => entry.Key, EngineLimits.BatchTime, engine.Time,
-            (entry, _, stop) => RestoreAsync(entry, stop),
+            (entry, _, stop) => entry.IsLockClaim ? ReserveAsync(entry, stop) : RestoreAsync(entry, stop),
             _ => Fail(new WriteResult.Unknown("The request took too long.")), cancellation, concurrent));
-        return new Restored(Count(Outcome.Created), Count(Outcome.Existing), Count(Outcome.Expired), _failure);
+        return new Restored(
+            Count(Outcome.Created), Count(Outcome.Existing), Count(Outcome.Expired), Count(Outcome.Lock), _failure);
 
         int Count(Outcome wanted) => outcomes.Count(outcome => outcome == wanted);
     }
@@ -45,6 +47,12 @@ public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency id
             Expiry = new(entry.ExpiresAt),
             Options = new() { IsRestore = true, SavedHistory = entry.History, IsBulk = true },
         });
+
+    /// <summary>Reserves a free lock until its saved expiry, in place of its saved holder (rule R178).</summary>
+    private async ValueTask<Outcome> ReserveAsync(BackupItem.Entry claim, CancellationToken cancellation) =>
+        claim.AsRestored() is { } reservation && await RestoreAsync(reservation, cancellation) == Outcome.Failed
+            ? Outcome.Failed
+            : Outcome.Lock;
 
     private async ValueTask<Outcome> RestoreAsync(BackupItem.Entry entry, CancellationToken cancellation)
     {
@@ -72,6 +80,7 @@ public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency id
             states[0].Value is { } current && SequenceKeys.Advances(head.Value, current)
                 ? new([new(0, head.Value, states[0].Expiry)])
                 : TransactionDecision.None));
+        plan = plan with { Identity = plan.Identity with { Options = new() { IsRestore = true } } };
         var ended = await engine.TransactAsync(caller with { Rules = FrontEndRules.Default }, plan, cancellation);
         if (ended.Refusal is { } refusal) return Fail(new WriteResult.Unknown(refusal.Message));
         return ended.Value is WriteResult.Committed ? Outcome.Existing : OutcomeOf(ended.Value);
@@ -113,10 +122,13 @@ public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency id
 
         /// <summary>A deleted key that was backed up only for its history. It is not counted.</summary>
         Deleted,
+
+        /// <summary>A lock's holder or waiter, which is never restored.</summary>
+        Lock,
         Failed,
     }
 }
 
 /// <summary>The result of restoring one part of a backup.</summary>
 /// <param name="Failure">The first failure; null if every entry was created, was there already or has expired.</param>
-public sealed record Restored(int Created, int Existing, int Expired, WriteResult? Failure);
+public sealed record Restored(int Created, int Existing, int Expired, int Locks, WriteResult? Failure);

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using OrleansKv.Backups;
 
 namespace OrleansKv.Engine;
@@ -46,8 +45,7 @@ public static class Snapshots
     /// <param name="replace">
     /// Whether to replace an existing file of the same name, instead of throwing an IOException.
     /// </param>
-    /// <returns>The header, which says whether the backup is a point-in-time snapshot.</returns>
-    /// <exception cref="IOException">The file cannot be written, or the store cannot be read.</exception>
+    /// <exception cref="IOException">The file cannot be written, or the store provides no snapshot.</exception>
     public static async Task<BackupHeader> BackupAsync(
         this StoreEngine engine, Caller caller, BackupWriter writer, Guid clusterId, bool replace,
         CancellationToken cancellation)
@@ -67,44 +65,14 @@ public static class Snapshots
             return page.Refusal is Refusal.NoSnapshot none ? new SnapshotPage.Failed(none.Message) : Checked(page);
         }
 
-        public async IAsyncEnumerable<IEnumerable<BackupItem.Entry>> ListAsync(
-            string? application, [EnumeratorCancellation] CancellationToken cancellation)
-        {
-            var (owner, query) = (caller with { Application = application }, new ListQuery("", null, Limits.PageKeys));
-            do
-            {
-                var (entries, cursor) = await PageAsync(owner, query, cancellation);
-                yield return entries;
-                query = query with { After = cursor };
-            }
-            while (query.After is not null);
-        }
-
         public async Task<IReadOnlyList<HistoryPolicy>> PoliciesAsync(CancellationToken cancellation) =>
             Checked(await engine.ListPoliciesAsync(caller, cancellation));
 
-        public async Task<IReadOnlyList<string>> ApplicationsAsync(CancellationToken cancellation) =>
-        [
-            .. Checked(await engine.ApplicationsAsync(caller, cancellation))
-                .Union(Checked(await engine.ApplicationsWithHistoriesAsync(caller, cancellation)))
-                .OrderBy(Applications.PrefixOf, KeyOrder.Instance),
-        ];
+        public async Task<RestoreState> RestoresAsync(CancellationToken cancellation) =>
+            Checked(await engine.ReadRestoresAsync(caller, cancellation));
 
         public async Task<long?> HighestRevisionAsync(CancellationToken cancellation) =>
             await engine.HighestRevisionAsync(caller, cancellation) is { Refusal: null } floor ? floor.Value : null;
-
-        private async Task<(IEnumerable<BackupItem.Entry> Entries, string? Cursor)> PageAsync(
-            Caller owner, ListQuery query, CancellationToken cancellation)
-        {
-            if (engine.Store.Histories is not null)
-            {
-                var (histories, cursor) = Checked(await engine.ListHistoriesAsync(owner, query, cancellation));
-                return (histories.Select(BackupItem.Entry.Of), cursor);
-            }
-            var page = Checked(await engine.ListAsync(owner, query, cancellation));
-            if (page.Error is { } error) throw Failure(error);
-            return (page.Keys.Select(BackupItem.Entry.Of), page.Cursor);
-        }
 
         private static T Checked<T>(Result<T> result) =>
             result.Refusal is { } refusal ? throw Failure(refusal.Message) : result.Value;

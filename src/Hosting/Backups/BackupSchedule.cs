@@ -104,7 +104,6 @@ internal sealed class BackupSchedule(
         if (backup is null) return;
         var path = folder.PathOf(backup);
         Log.BackedUp(log, node.Node, backup.Totals.Keys, path);
-        if (!backup.IsSnapshot) Log.NoSnapshot(log, path);
         (_newest, _status) = (backup, _status with { Newest = backup.Started, Problem = null });
         await completed();
         await folder.PruneAsync(backup, stop);

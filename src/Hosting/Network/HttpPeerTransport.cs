@@ -43,6 +43,10 @@ internal sealed class HttpPeerTransport(NodeId node, string address, ClusterCert
             : throw new CodecException($"{_http.BaseAddress} is node {theirs.Node}, not {node}.");
     }
 
+    /// <summary>Asks the peer at which revision floor it restores a backup before its first start.</summary>
+    public async Task<FloorOffer> AskFloorAsync(CancellationToken cancellation) =>
+        FloorOffer.Decode(await _http.GetByteArrayAsync(FloorOffer.Path, cancellation));
+
     public async Task<IPeerStream> OpenAsync(FrameSender sender, CancellationToken cancellation)
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, PeerServer.StreamPath);

@@ -30,6 +30,15 @@ internal static partial class Log
     [LoggerMessage(144, LogLevel.Information, "{Node} restored {Keys} keys from {File}")]
     public static partial void Restored(ILogger log, NodeId node, long keys, string file);
 
+    [LoggerMessage(175, LogLevel.Information,
+        "{Node} waits for {Nodes} before it restores the backup: all nodes must agree on the first revision")]
+    public static partial void RestoreWaits(ILogger log, NodeId node, string nodes);
+
+    [LoggerMessage(176, LogLevel.Information,
+        "{Node} left out {Keys} holders and waiters of locks. A lock that was held is not granted before its saved "
+        + "expiry")]
+    public static partial void LocksLeftOut(ILogger log, NodeId node, long keys);
+
     [LoggerMessage(145, LogLevel.Warning,
         "{Node} does not restore {File}: {Reason}. A backup is restored only if all nodes start with empty folders")]
     public static partial void NotRestored(ILogger log, NodeId node, string file, string reason);
@@ -42,11 +51,6 @@ internal static partial class Log
 
     [LoggerMessage(148, LogLevel.Error, "The automatic backup of {Node} failed, and will be retried: {Reason}")]
     public static partial void BackupFailed(ILogger log, NodeId node, string reason);
-
-    [LoggerMessage(149, LogLevel.Warning,
-        "The backup {File} is usable, but is not a snapshot: its keys were read at different times. See "
-        + "docs/backup.md, One instant")]
-    public static partial void NoSnapshot(ILogger log, string file);
 
     [LoggerMessage(139, LogLevel.Warning, "The backup {File} was deleted or damaged, and will be replaced")]
     public static partial void BackupLost(ILogger log, string file);

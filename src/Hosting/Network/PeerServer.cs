@@ -103,6 +103,7 @@ internal sealed class PeerServer : IPeerServer
         _app.Use(AnswerClientsAsync);
         _app.MapPost(HelloPath, HelloAsync);
         _app.MapGet(StreamPath, StreamAsync);
+        _app.MapGet(FloorOffer.Path, context => FloorOffer.Of(self).SendAsync(context));
     }
 
     /// <param name="header">The value of <see cref="LevelHeader"/>; null if it is missing.</param>

@@ -53,7 +53,7 @@ public sealed class Formation(NodeId self, Guid diskId, string configured)
 
     /// <summary>
     /// The backup that this disk was restored from, if any. It goes into the cluster id, so only disks with the same
-    /// backup form a cluster (rule R86).
+    /// backup and floor form a cluster (rules R86 and R179).
     /// </summary>
     public StoreOrigin? Origin { get; init; }
 
@@ -158,7 +158,7 @@ public sealed class Formation(NodeId self, Guid diskId, string configured)
         };
         if (string.Join(',', disks.Keys) != _configured || disks.Count > Limits.Voters) return null;
         var text = string.Join(';', disks.Select(pair => $"{pair.Key}={pair.Value:N}"));
-        if (Origin is { } origin) text += $";{origin.Digest:N};{origin.Rows}";
+        if (Origin is { } origin) text += $";{origin.Digest:N};{origin.Rows};{origin.Floor}";
         var id = new Guid(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, 16));
         return new(id, 1, [.. disks.Select(pair => new Voter(pair.Key, pair.Value))]);
     }

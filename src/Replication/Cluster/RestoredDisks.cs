@@ -34,6 +34,6 @@ public static class RestoredDisks
         mine.Forming != Guid.Empty
         && met.FirstOrDefault(theirs => theirs.Forming != Guid.Empty && theirs.Forming != mine.Forming) is { } other
             ? $"{mine.Node} and {other.Node} would form different clusters: start all nodes with the same backup to"
-                + " restore, or all with empty folders and without one"
+                + " restore, or all with empty folders and without one. If they have the same backup, restart them"
             : null;
 }

@@ -37,6 +37,8 @@ public sealed class NodeStore : INodeStore
 
     public IHistoryStore Histories => _parts.Histories;
 
+    public IRestoreStore? Restores { get; internal init; }
+
     /// <summary>The metrics of client operations. Set before the first operation; null: nothing is measured.</summary>
     internal OperationMetrics? Metrics { get; set; }
 

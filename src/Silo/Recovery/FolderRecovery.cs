@@ -19,12 +19,6 @@ internal static class FolderRecovery
     private const string Usage = $"use {Option} <file> --config <cluster.json> --data <folder>";
     private const int PartBytes = 1 << 20;
 
-    /// <summary>
-    /// How far above this disk's highest revision the recovered cluster continues. Clients may have seen revisions that
-    /// only the lost disks had, and those must not be reused.
-    /// </summary>
-    private const long RevisionGap = 1_000_000;
-
     private static readonly TimeSpan ReportEvery = TimeSpan.FromSeconds(1);
 
     /// <exception cref="StartException">Another node may still vote, or an argument is wrong.</exception>
@@ -46,16 +40,17 @@ internal static class FolderRecovery
         var (started, reported) = (TimeProvider.System.GetUtcNow(), TimeProvider.System.GetTimestamp());
         var loss = OtherVoters.IsRemoved(store) ? null : store.Loss; // the mark of a removed disk is no damage
         var report = new RecoveryReport(0, store.Count, Loss: loss, Warning: warning);
-        var (part, version) = (new ArrayBufferWriter<byte>(), 1);
-        if (store.Policies() is { Policies.Count: > 0 } policies)
-        {
-            BackupCodec.Write(part, new BackupItem.Policies(policies));
-            version = BackupHeader.WithHistories;
-        }
+        var id = store.Found?.Configuration?.ClusterId ?? default;
+        var settings = store.Policies();
+        settings = settings.WithRestores(settings.Restores.ForBackup(id, application: null));
+        var (hasHistories, hasDataIds) = (settings.Policies.Count > 0, !settings.Restores.IsEmpty);
+        var hasApplications = false;
+        var part = new ArrayBufferWriter<byte>();
+        if (hasHistories || hasDataIds) BackupCodec.Write(part, new BackupItem.Policies(settings));
         foreach (var (key, entry) in store.Entries())
         {
-            if (entry.History is not null) version = BackupHeader.WithHistories;
-            else if (key.IsOfApplication) version = Math.Max(version, BackupHeader.WithApplications);
+            hasHistories |= entry.History is not null;
+            hasApplications |= key.IsOfApplication;
             BackupCodec.Write(part, entry.ToBackup(key)!);
             if (!entry.IsTombstone) report = report with { Keys = report.Keys + 1 };
             if (part.WrittenCount < PartBytes) continue;
@@ -66,8 +61,8 @@ internal static class FolderRecovery
             Print(report);
         }
         await writer.WriteAsync(part.WrittenMemory, stop);
-        var totals = new BackupTotals(report.Keys, store.HighestRevision + RevisionGap);
-        var id = store.Found?.Configuration?.ClusterId ?? default;
+        var totals = new BackupTotals(report.Keys, store.HighestRevision);
+        var version = BackupHeader.VersionFor(isSnapshot: false, hasApplications, hasHistories, hasDataIds);
         var header = new BackupHeader(id, started, TimeProvider.System.GetUtcNow(), totals, default);
         Print(report with
         {

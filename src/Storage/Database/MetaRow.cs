@@ -141,7 +141,8 @@ internal static class MetaRow
         if (name == Shares) return state with { State = state.State with { Shares = MetaCodec.ReadShares(ref from) } };
         if (name == Configuration) return state with { Configuration = ConfigurationCodec.Read(ref from) };
         if (name == Level) return state with { Level = ReadLevel(ref from) };
-        if (name == Origin) return state with { Origin = new(from.Guid(), from.Number()) };
+        if (name == Origin)
+            return state with { Origin = new(from.Guid(), from.Number(), from.Remaining > 0 ? from.Number() : 0) };
         if (name == Loss) return state with { Loss = from.Text(LongestLoss) };
         if (name == Objection) return state with { Objection = from.Text(LongestLoss) };
         if (name.StartsWith(ProgressPrefix, StringComparison.Ordinal))
@@ -175,6 +176,7 @@ internal static class MetaCodec
     {
         to.Guid(origin.Digest);
         to.Number(origin.Rows);
+        if (origin.Floor > 0) to.Number(origin.Floor);
     }
 
     public static void Write(ByteWriter to, ReplicaState state)

@@ -4,8 +4,9 @@ using OrleansKv.Consensus;
 namespace OrleansKv.Storage;
 
 /// <summary>
-/// Creates a store with the entries of a backup (rule R86). The rows depend on nothing but the file, neither on the
-/// node nor on the time: all replicas hold the same entry under the same ballot, so each entry is chosen.
+/// Creates a store with the entries of a backup (rule R86). The rows depend only on the file and on the floor that
+/// the nodes have agreed on (rule R179), not on the node or its clock. All replicas then hold the same entry under the
+/// same ballot, so each entry is chosen.
 /// </summary>
 /// <remarks>
 /// Batches bypass the write-ahead log, and the file need not be sorted. Ingesting sorted files would save only about
@@ -23,6 +24,7 @@ public static class BackupLoad
     public static Guid DigestOf(BackupHeader header) => new(header.Digest.Span[..16]);
 
     /// <summary>Creates the database in the folder, and fills it from the backup.</summary>
+    /// <param name="header">The header of the file, with the revision floor to load it at.</param>
     /// <param name="entries">All entries of the file. If enumerating them throws, no store is created.</param>
     internal static void Run(
         string folder, NodeId node, StoreOptions options, BackupHeader header, IEnumerable<BackupItem.Entry> entries,
@@ -37,8 +39,9 @@ public static class BackupLoad
             var previous = default(Key);
             var isSorted = true;
             var census = default(KeyCensus);
-            foreach (var entry in entries.Where(entry => !entry.IsTransient))
+            foreach (var entry in entries.Where(saved => !saved.IsTransient).Select(saved => saved.AsRestored()))
             {
+                if (entry is null) continue;
                 isSorted = isSorted && (rows == 0 || Precedes(previous, entry.Key));
                 previous = entry.Key;
                 batch.Add(new(entry.Key, RegisterOf(entry, floor + 1), ++rows));
@@ -48,7 +51,7 @@ public static class BackupLoad
                 batch.Clear();
                 bytes = 0;
             }
-            if (policies.Policies.Count > 0)
+            if (policies.Policies.Count > 0 || !policies.Restores.IsEmpty)
             {
                 var table = new BackupItem.Entry(PolicyTable.Key, new(policies.ToBytes(), Value.Binary), floor, 0);
                 batch.Add(new(table.Key, RegisterOf(table, floor + 1), ++rows));
@@ -65,7 +68,7 @@ public static class BackupLoad
                 Count = rows,
                 Level = FeatureLevel.Oldest,
                 Census = new(census, IsWhole: true),
-                Origin = new(DigestOf(header), rows),
+                Origin = new(DigestOf(header), rows, floor),
             };
             writer.LoadMeta(state);
             var identity = StoreOpening.NewIdentity(node);

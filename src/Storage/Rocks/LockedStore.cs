@@ -74,6 +74,7 @@ public sealed class LockedStore : IDisposable
     }
 
     /// <summary>Creates the store from a backup, in place of a <see cref="StorePeek.IsUnused"/> one.</summary>
+    /// <param name="header">The header of the file, with the revision floor to load it at.</param>
     /// <param name="entries">All entries of the file. If enumerating them throws, no store is left.</param>
     /// <exception cref="FormatException">The backup has a key twice, or a damaged history.</exception>
     /// <exception cref="StoreException">The store cannot be written.</exception>

@@ -36,7 +36,6 @@ public class ApplicationCommands
         await cluster.RunAsync("del", "c", "--application", "bank");
         said = await FailAsync(cluster.Terminal(), ExitCode.ConditionFailed, "restore", file, "--application", "shop");
         Assert.Contains("1 key of applications already existed", said, StringComparison.Ordinal);
-        Assert.DoesNotContain("floor was not raised", said, StringComparison.Ordinal);
         Assert.Equal(["a", "b", Member], await KeysAsync(cluster, "--application", "shop"));
         Assert.Empty(await KeysAsync(cluster, "--application", "bank"));
         Assert.Equal(["plain"], await KeysAsync(cluster));
@@ -122,7 +121,7 @@ public class ApplicationCommands
     }
 
     [Fact]
-    public async Task The_restore_of_one_application_raises_the_floor_unless_the_token_may_not()
+    public async Task The_restore_of_one_application_raises_the_floor_or_restores_nothing()
     {
         await using var from = await FilledAsync();
         for (var i = 0; i < 5; i++) await from.RunAsync("set", "a", "1", "--application", "shop");
@@ -135,18 +134,19 @@ public class ApplicationCommands
             await Replies.ProblemAsync(context, 403, "The token is limited.");
             return true;
         };
-        var said = (await to.RunAsync("restore", file, "--application", "bank")).Error.ToString();
-        Assert.Matches("floor was not raised .*The token is limited", said);
+        var said = await FailAsync(to.Terminal(), ExitCode.ConditionFailed, "restore", file, "--application", "bank");
+        Assert.Matches("Nothing was restored.*The token is limited", said);
+        Assert.Empty(to.Store.Restores.Known.Unfinished);
 
         to.Fault = _ => Task.FromResult(false);
         await to.RunAsync("restore", file, "--application", "shop");
         var read = await to.Store.GetAsync(Applications.Stored("shop", Key.From("a")), default, default);
         Assert.True(Assert.IsType<ReadResult.Found>(read).Revision > 6);
-        Assert.Equal(["c"], await KeysAsync(to, "--application", "bank"));
+        Assert.Empty(await KeysAsync(to, "--application", "bank"));
     }
 
     [Fact]
-    public async Task The_advice_after_an_interrupted_restore_from_a_pipe_leads_to_a_whole_one()
+    public async Task The_advice_after_an_abandoned_restore_leads_to_a_whole_one()
     {
         await using var from = await FilledAsync();
         var file = from.PathOf("backup");
@@ -163,7 +163,9 @@ public class ApplicationCommands
         var terminal = to.Terminal();
         terminal.RawInput = await File.ReadAllBytesAsync(file);
         var said = await FailAsync(terminal, ExitCode.Usage, "restore", "-");
-        Assert.Contains("with 'kv clear' and 'kv clear --application shop'.", said, StringComparison.Ordinal);
+        Assert.Contains("'kv restore --abandon' to give up", said, StringComparison.Ordinal);
+        said = $"{(await to.RunAsync("restore", "--abandon")).Error}";
+        Assert.Contains("run 'kv clear' and 'kv clear --application shop'.", said, StringComparison.Ordinal);
 
         to.Fault = _ => Task.FromResult(false);
         await to.RunAsync("clear", "--yes", "--application", "shop");
@@ -195,10 +197,10 @@ public class ApplicationCommands
         };
         var said = await RestoreAsync(ExitCode.Usage);
         Assert.DoesNotContain("kv clear", said, StringComparison.Ordinal);
-        Assert.Contains("run the same command again", said, StringComparison.Ordinal);
+        Assert.Contains("Run the same command again", said, StringComparison.Ordinal);
 
         cluster.Fault = _ => Task.FromResult(false);
-        await RestoreAsync(ExitCode.ConditionFailed);
+        Assert.Contains("Resuming", await RestoreAsync(ExitCode.Ok));
         Assert.Equal(["a", "b", Member, "live"], await KeysAsync(cluster, "--application", "shop"));
 
         async Task<string> RestoreAsync(int code)

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Time.Testing;
 using OrleansKv.Backups;
 using OrleansKv.Cli.Backups;
@@ -116,74 +115,66 @@ public class Backups
     }
 
     [Theory]
-    [InlineData(0, true)]
-    [InlineData(3, true)]
-    [InlineData(4, false)]
-    public async Task A_backup_whose_snapshot_is_lost_begins_again_and_in_the_end_reads_key_by_key(
-        int losses, bool isSnapshot)
+    [InlineData(0)]
+    [InlineData(3)]
+    public async Task A_backup_whose_snapshot_is_lost_begins_again(int losses)
     {
-        await using var cluster = await ApiCluster.StartAsync(2);
-        for (var i = 0; i < 1001; i++) await cluster.SetAsync($"k{i}", new("1"u8.ToArray(), Value.Json));
-        var written = 0;
-        cluster.Fault = async context =>
-        {
-            if (!context.Request.Query.ContainsKey("snapshot") || context.Request.Query["cursor"] == "") return false;
-            await cluster.SetAsync($"z{written++}", new("1"u8.ToArray(), Value.Json));
-            if (written <= losses) cluster.Store.LoseSnapshots();
-            return false;
-        };
+        await using var cluster = await LosingSnapshotsAsync(losses);
         var file = cluster.PathOf("backup");
-        var said = $"{(await cluster.RunAsync("backup", file, "--rate", "1000000")).Error}";
-        Assert.Equal(!isSnapshot, said.Contains("not a snapshot (It is lost)", StringComparison.Ordinal));
+        await cluster.RunAsync("backup", file, "--rate", "1000000");
         var shown = JsonDocument.Parse($"{(await cluster.RunAsync("restore", file, "--dry-run", "--json")).Out}");
-        Assert.Equal(isSnapshot, shown.RootElement.GetProperty("snapshot").GetBoolean());
+        Assert.True(shown.RootElement.GetProperty("snapshot").GetBoolean());
         Assert.Equal(1001 + losses, Number(shown.RootElement, "keys"));
     }
 
-    [Theory]
-    [InlineData(1, "snapshot          yes")]
-    [InlineData(int.MaxValue, "snapshot          no")]
-    public async Task A_node_of_an_older_release_ignores_the_request_for_a_snapshot(int oldAnswers, string expected)
+    [Fact]
+    public async Task Without_a_snapshot_a_backup_fails_and_only_a_flag_copies_key_by_key()
     {
-        await using var cluster = await ApiCluster.StartAsync(2);
-        await cluster.SetAsync("k", new("1"u8.ToArray(), Value.Json));
-        cluster.Fault = context =>
-        {
-            if (context.Request.Query.ContainsKey("snapshot") && oldAnswers-- > 0)
-                context.Features.Get<IHttpRequestFeature>()!.RawTarget = "/_/backup";
-            return Task.FromResult(false);
-        };
-        await cluster.RunAsync("backup", cluster.PathOf("backup"));
-        var shown = await cluster.RunAsync("restore", cluster.PathOf("backup"), "--dry-run");
-        Assert.Contains(expected, $"{shown.Out}", StringComparison.Ordinal);
+        await using var cluster = await LosingSnapshotsAsync(int.MaxValue);
+        var file = cluster.PathOf("backup");
+        await File.WriteAllTextAsync(file, "precious");
+        var terminal = cluster.Terminal();
+        Assert.Equal(ExitCode.Unavailable, await terminal.RunAsync("backup", file, "--force", "--rate", "1000000"));
+        Assert.Contains("could not provide a point-in-time snapshot (It is lost)", $"{terminal.Error}");
+        Assert.Equal("precious", await File.ReadAllTextAsync(file));
+        Assert.Equal([file], Directory.GetFiles(Path.GetDirectoryName(file)!, "backup*"));
+
+        await cluster.RunAsync("set", "k", "1", "--application", "shop");
+        var copied = await cluster.RunAsync("backup", file, "--force", "--key-by-key", "--rate", "1000000");
+        Assert.Contains("not a snapshot", $"{copied.Error}");
+        var shown = $"{(await cluster.RunAsync("restore", file, "--dry-run")).Out}";
+        Assert.Matches("(?s)snapshot +no.*keys +1,006.*applications +shop", shown);
     }
 
     [Fact]
-    public async Task A_backup_says_so_if_no_node_gives_the_floor_of_deleted_keys()
+    public async Task Nodes_of_1_0_are_backed_up_with_a_token_that_may_only_read()
     {
-        await using var cluster = await ApiCluster.StartAsync(2);
-        await cluster.SetAsync("k", new("1"u8.ToArray(), Value.Json));
-        var (oldNodes, isFailing) = (0, false);
+        await using var cluster = await ApiCluster.StartAsync();
+        cluster.A.FeatureLevel = 5;
+        cluster.Fault = async context =>
+        {
+            if (context.Request.Path != "/_/restores") return false;
+            await Replies.ProblemAsync(context, 403, "Unknown endpoints need the role admin.");
+            return true;
+        };
+        await cluster.RunAsync("backup", cluster.PathOf("backup"));
+        Assert.True(File.Exists(cluster.PathOf("backup")));
+    }
+
+    [Fact]
+    public async Task A_backup_says_if_no_node_gives_the_floor_of_deleted_keys()
+    {
+        await using var cluster = await ApiCluster.StartAsync();
         cluster.Fault = async context =>
         {
             if (!context.Request.Query.ContainsKey("floor")) return false;
-            if (isFailing) await Replies.ProblemAsync(context, 503, "catching up");
-            else if (oldNodes-- > 0) context.Features.Get<IHttpRequestFeature>()!.RawTarget = "/_/backup?limit=1";
-            return isFailing;
+            await Replies.ProblemAsync(context, 503, "catching up");
+            return true;
         };
-        oldNodes = 1;
-        Assert.DoesNotContain("floor", await SaidAsync());
-        oldNodes = 2;
-        Assert.Contains("does not cover deleted keys (the nodes run release 0.3 or older)", await SaidAsync());
-        isFailing = true;
-        Assert.Matches("does not cover deleted keys .*catching up", await SaidAsync("--timeout", "1"));
-
-        async Task<string> SaidAsync(params string[] more)
-        {
-            var terminal = cluster.Terminal();
-            Assert.Equal(0, await terminal.RetryAsync(["backup", "-", "--application", "shop", .. more]));
-            return $"{terminal.Error}";
-        }
+        var terminal = cluster.Terminal();
+        string[] command = ["backup", cluster.PathOf("backup"), "--application", "shop", "--timeout", "1", "--json"];
+        Assert.Equal(0, await terminal.RetryAsync(command));
+        Assert.Contains("\"coversDeleted\":false", $"{terminal.Out}");
     }
 
     [UnixFact, System.Runtime.Versioning.UnsupportedOSPlatform("windows")]
@@ -223,6 +214,22 @@ public class Backups
         await using var cluster = await ApiCluster.StartAsync();
         Assert.Equal(1, await cluster.Terminal().RunAsync("backup", cluster.PathOf("backup"), "--rate", rate));
         Assert.False(File.Exists(cluster.PathOf("backup")));
+    }
+
+    /// <summary>Starts a cluster with two pages of keys, which loses some snapshots after their first page.</summary>
+    private static async Task<ApiCluster> LosingSnapshotsAsync(int losses)
+    {
+        var cluster = await ApiCluster.StartAsync(2);
+        for (var i = 0; i < 1001; i++) await cluster.SetAsync($"k{i}", new("1"u8.ToArray(), Value.Json));
+        var written = 0;
+        cluster.Fault = async context =>
+        {
+            if (!context.Request.Query.ContainsKey("snapshot") || context.Request.Query["cursor"] == "") return false;
+            await cluster.SetAsync($"z{written++}", new("1"u8.ToArray(), Value.Json));
+            if (written <= losses) cluster.Store.LoseSnapshots();
+            return false;
+        };
+        return cluster;
     }
 
     private static long Number(JsonElement holder, string name) => holder.GetProperty(name).GetInt64();

@@ -26,7 +26,6 @@ public class CopyTargets
         restore.RawInput = backup.Bytes;
         Assert.Equal(0, await restore.RunAsync("restore", "-"));
         Assert.Equal("k", Assert.Single(await to.ListAsync()).Key.Text);
-        Assert.False(File.Exists("-.kv-restore"));
     }
 
     /// <summary>Server A refuses, so there is a message before the data as well as one after it.</summary>

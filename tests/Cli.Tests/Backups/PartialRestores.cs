@@ -28,7 +28,7 @@ public sealed class PartialRestores(ITestOutputHelper output) : IAsyncLifetime
     [InlineData("--key u/d", 2, "", "u/b=new")]
     [InlineData("--prefix ", 1, "", "u/b=new")]
     [InlineData("--prefix u/ --key v", 1, "", "u/b=new")]
-    [InlineData("--prefix u/ --margin 5", 1, "", "u/b=new")]
+    [InlineData("--prefix u/ --abandon", 1, "", "u/b=new")]
     [InlineData("--replace", 1, "", "u/b=new")]
     public async Task Only_what_is_asked_for_comes_back(string options, int code, string printed, string keys)
     {
@@ -71,10 +71,10 @@ public sealed class PartialRestores(ITestOutputHelper output) : IAsyncLifetime
         ];
         foreach (var (i, value) in values.Index()) await _cluster.SetAsync($"x/{i}", value, 4_000_000_000_123);
         await _cluster.RunAsync("backup", File, "--force");
-        var before = (await _cluster.RunAsync("export")).Bytes;
+        var before = (await _cluster.RunAsync("export", "--prefix", "x/")).Bytes;
         await _cluster.RunAsync("clear", "--yes");
         await RestoreAsync("--prefix *");
-        Assert.Equal(before, (await _cluster.RunAsync("export")).Bytes);
+        Assert.Equal(before, (await _cluster.RunAsync("export", "--prefix", "x/")).Bytes);
         Assert.Equal((0, ""), await RestoreAsync("--prefix *"));
     }
 
@@ -133,15 +133,25 @@ public sealed class PartialRestores(ITestOutputHelper output) : IAsyncLifetime
         Assert.Contains(SequenceKeys.KeyAt("Q/", 4), await ScriptAsync("PUSH Q/ 4"));
     }
 
+    [Fact]
+    public async Task A_sequence_whose_head_was_lost_skips_the_positions_issued_after_the_backup()
+    {
+        await ScriptAsync("PUSH Q/ 3\nPUSH Q/ 4");
+        await _cluster.RunAsync("clear", "--yes");
+        await RestoreAsync("--prefix Q/");
+        Assert.True(await _cluster.PushAsync("Q/") > 4);
+    }
+
     [Theory]
-    [InlineData("--prefix", "Q/", 0), InlineData("--key", "Q/00000000000000000001", 0)]
-    [InlineData("--margin", "1000", 1000)]
-    public async Task In_another_cluster_revisions_and_sequences_continue(string option, string value, int margin)
+    [InlineData("--prefix", "Q/"), InlineData("--key", "Q/00000000000000000001")]
+    public async Task In_another_cluster_revisions_and_sequences_continue_at_the_time(string option, string value)
     {
         await using var other = await ApiCluster.StartAsync();
+        var began = other.Microseconds;
         await other.RunAsync("restore", File, option, value);
-        Assert.All(await other.ListAsync(), key => Assert.True(key.Entry.Revision > 2 + margin));
-        Assert.Contains(SequenceKeys.KeyAt("Q/", 3 + margin), $"{(await other.RunAsync("push", "Q/", "x")).Out}");
+        Assert.All(await other.ListAsync(), key => Assert.True(key.Entry.Revision > began));
+        Assert.True(await other.PushAsync("Q/") > began);
+        Assert.Empty(other.Store.Restores.Known.DataIds);
     }
 
     [Fact]

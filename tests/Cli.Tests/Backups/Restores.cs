@@ -1,8 +1,6 @@
 using System.IO.Compression;
 using System.Text;
 using Microsoft.AspNetCore.Http;
-using OrleansKv.Cli.Backups;
-using OrleansKv.Cli.Bulk;
 using OrleansKv.Cli.Tests.Support;
 
 namespace OrleansKv.Cli.Tests.Backups;
@@ -28,7 +26,7 @@ public class Restores
     ];
 
     [Fact]
-    public async Task A_backup_is_restored_exactly_and_revisions_are_above_those_saved()
+    public async Task A_backup_is_restored_exactly_and_revisions_begin_at_the_time()
     {
         await using var from = await ApiCluster.StartAsync();
         var expires = DateTimeOffset.UtcNow.AddHours(1).ToUnixTimeMilliseconds();
@@ -40,12 +38,13 @@ public class Restores
 
         await using var to = await ApiCluster.StartAsync(2);
         await to.SetAsync("ü", Values[0], expiresAt: 1); // a tombstone that would continue at a low revision
+        var began = to.Microseconds;
         var run = await to.RunAsync("restore", file);
         var said = run.Error.ToString();
         Assert.Contains($"Restored {Keys.Length} of {Keys.Length} keys.", said, StringComparison.Ordinal);
         var (saved, restored) = (await from.ListAsync(), await to.ListAsync());
         Assert.Equal(saved.Select(Content), restored.Select(Content));
-        Assert.All(restored, entry => Assert.Equal(32, entry.Entry.Revision));
+        Assert.All(restored, entry => Assert.InRange(entry.Entry.Revision, began + 1, to.Microseconds + 1000));
         Assert.Equal([file], Directory.GetFiles(Path.GetDirectoryName(file)!, "backup*"));
 
         static (Key, Value, DateTimeOffset?) Content(ListedKey listed) =>
@@ -71,7 +70,51 @@ public class Restores
         await second.RunAsync(["backup", file, "--force", .. scope]);
         await using var third = await ApiCluster.StartAsync();
         await third.RunAsync(["restore", file, .. scope]);
-        Assert.Equal("created, revision 8\n", $"{(await third.RunAsync(["set", "lock", "1", .. scope])).Out}");
+        Assert.True(await SetAsync(third, "lock", scope) > await SetAsync(second, "lock", scope));
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1L << 52)] // above the time in microseconds
+    public async Task A_file_that_is_restored_twice_repeats_no_revision_and_no_position(long floor)
+    {
+        await using var first = await ApiCluster.StartAsync();
+        await first.Store.ClearAsync(floor, default);
+        await SetAsync(first, "saved");
+        await first.RunAsync("push", "saved/", "x");
+        var file = first.PathOf("backup");
+        await first.RunAsync("backup", file);
+        var issued = await IssueAsync(first);
+        foreach (var seconds in new[] { 1, 2 })
+        {
+            await using var next = await ApiCluster.StartAsync();
+            next.Clock.Offset = TimeSpan.FromSeconds(seconds);
+            await next.RunAsync("restore", file);
+            var (before, after) = (issued, issued = await IssueAsync(next));
+            Assert.All(before.Zip(after), pair => Assert.True(pair.Second > pair.First + 1, $"{pair}"));
+        }
+
+        static async Task<long[]> IssueAsync(ApiCluster cluster) =>
+        [
+            await SetAsync(cluster, "saved"), await SetAsync(cluster, "unsaved"),
+            await cluster.PushAsync("saved/"), await cluster.PushAsync("unsaved/"),
+        ];
+    }
+
+    [Fact]
+    public async Task The_queue_of_a_stream_skips_ahead_too()
+    {
+        string[] scope = ["--application", "shop"];
+        await using var from = await ApiCluster.StartAsync();
+        await from.PushAsync("streams/p/events/0/", scope);
+        await from.RunAsync("backup", from.PathOf("backup"));
+        foreach (var part in new string[][] { [], [.. scope, "--prefix", "streams/"] })
+        {
+            await using var to = await ApiCluster.StartAsync();
+            var began = to.Microseconds;
+            await to.RunAsync(["restore", from.PathOf("backup"), .. part]);
+            Assert.True(await to.PushAsync("streams/p/events/0/", scope) > began);
+        }
     }
 
     [Theory]
@@ -193,9 +236,6 @@ public class Restores
             "\"keys\":2,\"restored\":1,\"existing\":0,\"expired\":1}\n", run.Out.ToString(), StringComparison.Ordinal);
     }
 
-    /// <summary>
-    /// Covers keys that were in flight when the first run was interrupted, and are not in the saved progress.
-    /// </summary>
     [Fact]
     public async Task An_interrupted_restore_resumes_and_creates_each_key_once()
     {
@@ -218,49 +258,18 @@ public class Restores
         Assert.Equal(130, await terminal.RunAsync("restore", file));
         cluster.Fault = _ => Task.FromResult(false);
         Assert.Contains("again to resume", terminal.Error.ToString(), StringComparison.Ordinal);
-        var done = RestoreProgress.Load(file)!.Done.Entries;
-        Assert.InRange(done, 1, Count - 1);
+        var created = await cluster.ListAsync();
+        Assert.InRange(created.Count, 1, Count - 1);
 
-        // Others may use the cluster by now: what they wrote is not touched.
-        await cluster.SetAsync("k0000", new("mine"u8.ToArray(), Text));
-        await cluster.SetAsync($"k{Count - 1}", new("mine"u8.ToArray(), Text));
-        var again = await cluster.RunAsync("restore", file);
-        var said = again.Error.ToString();
-        Assert.Contains($"Continuing after key {done:N0}.", said, StringComparison.Ordinal);
-        Assert.Contains($"Restored {Count - 2:N0} of {Count:N0} keys.", said, StringComparison.Ordinal);
-        Assert.Contains("2 had been written meanwhile", said, StringComparison.Ordinal);
-        var restored = await cluster.ListAsync();
+        // Nothing but the cluster knows of the first run, so a pipe can resume it too.
+        var again = cluster.Terminal();
+        again.RawInput = await File.ReadAllBytesAsync(file);
+        Assert.Equal(0, await again.RunAsync("restore", "-"));
+        Assert.Matches($"(?s)Resuming.*Restored {Count:N0} of {Count:N0} keys.", $"{again.Error}");
+        var restored = (await cluster.ListAsync()).ToDictionary(key => key.Key, key => key.Entry.Revision);
         Assert.Equal(Count, restored.Count);
-        Assert.Equal(Text, restored[0].Entry.Value.ContentType);
-        Assert.Equal(Text, restored[^1].Entry.Value.ContentType);
-        Assert.All(restored.Skip(1), entry => Assert.Equal(2, entry.Entry.Revision));
-        Assert.False(File.Exists(RestoreProgress.PathFor(file)));
-    }
-
-    [Fact]
-    public async Task The_progress_of_another_cluster_or_of_one_that_was_cleared_since_is_not_continued()
-    {
-        await using var cluster = await ApiCluster.StartAsync();
-        await cluster.SetAsync("k", Values[0]);
-        var file = cluster.PathOf("backup");
-        await cluster.RunAsync("backup", file);
-        await cluster.RunAsync("clear", "--yes");
-        using (var reader = await BackupInput.OpenAsync(cluster.Terminal().Terminal, file, "restore", default))
-        {
-            var digest = Convert.ToHexString(reader.Header.Digest.Span);
-            var now = new RestoreProgress(digest, cluster.ClusterId, cluster.Store.Epoch, new(1, 1, 0, 0));
-            foreach (var other in new[]
-            {
-                now with { Digest = "00" }, now with { ClusterId = "other" }, now with { ClearEpoch = 0 },
-            })
-            {
-                other.Save(file);
-                var run = await cluster.RunAsync("restore", file);
-                Assert.DoesNotContain("Continuing", run.Error.ToString(), StringComparison.Ordinal);
-                Assert.Single(await cluster.ListAsync());
-                await cluster.RunAsync("clear", "--yes");
-            }
-        }
+        Assert.All(created, key => Assert.Equal(key.Entry.Revision, restored[key.Key]));
+        Assert.Empty(cluster.Store.Restores.Known.Unfinished);
     }
 
     [Fact]
@@ -287,17 +296,18 @@ public class Restores
         var run = await cluster.RunAsync("restore", file);
         Assert.Contains($"Restored {Count:N0} of {Count:N0}", run.Error.ToString(), StringComparison.Ordinal);
         Assert.Contains("If it arrives late", run.Error.ToString(), StringComparison.Ordinal);
-        Assert.All(await cluster.ListAsync(), entry => Assert.Equal(2, entry.Entry.Revision));
+        Assert.Single((await cluster.ListAsync()).DistinctBy(entry => entry.Entry.Revision));
     }
 
     [Fact]
-    public async Task An_empty_backup_is_restored_without_a_change()
+    public async Task An_empty_backup_is_restored()
     {
         await using var cluster = await ApiCluster.StartAsync();
         var file = cluster.PathOf("backup");
         await cluster.RunAsync("backup", file);
         await cluster.RunAsync("restore", file);
-        Assert.Equal(0, cluster.Changes);
+        Assert.Empty(await cluster.ListAsync());
+        Assert.Empty(cluster.Store.Restores.Known.Unfinished);
     }
 
     [Fact]
@@ -307,6 +317,10 @@ public class Restores
         Assert.Equal(1, await terminal.RunAsync("restore", "no-such-file"));
         Assert.Contains("There is no file 'no-such-file'.", terminal.Error.ToString(), StringComparison.Ordinal);
     }
+
+    /// <returns>The new revision.</returns>
+    private static async Task<long> SetAsync(ApiCluster cluster, string key, params string[] scope) =>
+        long.Parse($"{(await cluster.RunAsync(["set", key, "1", .. scope])).Out}".Split(' ')[^1]);
 
     private static bool IsPart(HttpContext context) => context.Request.Path == "/_/restore";
 }

@@ -21,18 +21,20 @@ public sealed class RestoresBesideClients : IAsyncLifetime
         await _to.DisposeAsync();
     }
 
-    [Theory, MemberData(nameof(Scopes))]
-    public async Task What_is_written_after_the_check_for_keys_is_kept(string[] scope)
+    [Fact]
+    public async Task A_write_just_before_the_nodes_block_writes_ends_the_restore()
     {
-        await SaveAsync(scope);
-        var written = 0;
+        await SaveAsync([]);
         _to.Fault = async context =>
         {
-            if (context.Request.Method == "POST") await _to.SetAsync($"mine/{++written}", Value.FromJson(1));
+            if (context.Request.Method == "POST") await _to.SetAsync("mine", Value.FromJson(1));
             return false;
         };
-        await _to.RunAsync(["restore", File, .. scope]);
-        Assert.Equal(("3", 3), (await PrintedAsync(["keys", "mine/", "--count"]), written));
+        var terminal = _to.Terminal();
+        Assert.Equal(ExitCode.ConditionFailed, await terminal.RunAsync("restore", File));
+        Assert.Contains("this one has keys, such as 'mine'", $"{terminal.Error}");
+        Assert.Equal("mine", await PrintedAsync(["keys"]));
+        Assert.Equal((0, 0), (_to.Store.Restores.Known.Unfinished.Count, _to.Store.Restores.Known.DataIds.Count));
     }
 
     [Fact]
@@ -63,104 +65,67 @@ public sealed class RestoresBesideClients : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_node_that_the_floor_did_not_reach_is_named_once()
+    public async Task A_push_onto_a_live_application_during_its_restore_comes_after_the_saved_entries()
+    {
+        string[] scope = ["--application", "shop"];
+        await SaveAsync(scope);
+        await _to.RunAsync(["set", "live", "1", .. scope]);
+        _to.Fault = async context =>
+        {
+            if (IsPart(context)) await _to.PushAsync("Q/", scope);
+            return false;
+        };
+        Assert.Equal(ExitCode.ConditionFailed, await _to.Terminal().RunAsync(["restore", File, .. scope]));
+        foreach (var value in "saved saved saved new".Split(' '))
+            Assert.EndsWith(value, await PrintedAsync(["take", "Q/", .. scope]));
+    }
+
+    [Theory, MemberData(nameof(Scopes))]
+    public async Task An_unfinished_restore_is_neither_backed_up_nor_replaced_by_that_of_another_file(string[] scope)
+    {
+        await SaveAsync(scope);
+        await InterruptAsync(scope);
+        var other = _from.PathOf("other");
+        await RefusedAsync(ExitCode.Unavailable, "a restore is unfinished", ["backup", other]);
+        await RefusedAsync(ExitCode.Unavailable, "a restore is unfinished", ["backup", other, "--key-by-key"]);
+        await _from.RunAsync("set", "more", "1");
+        await _from.RunAsync("backup", other);
+        await RefusedAsync(ExitCode.ConditionFailed, "is not the backup being restored", ["restore", other]);
+        Assert.Contains("would resume", await PrintedAsync(["restore", File, "--dry-run", .. scope]));
+        Assert.EndsWith("Restored 4 of 4 keys.\n", $"{(await _to.RunAsync(["restore", File, .. scope])).Error}");
+        await RefusedAsync(ExitCode.NotFound, "No restore is unfinished", ["restore", "--abandon"]);
+
+        async Task RefusedAsync(int code, string reason, string[] command)
+        {
+            var terminal = _to.Terminal();
+            Assert.Equal(code, await terminal.RunAsync([.. command, .. scope]));
+            Assert.Contains(reason, $"{terminal.Error}");
+        }
+    }
+
+    [Fact]
+    public async Task An_application_that_has_only_its_membership_is_blocked_like_an_empty_one()
+    {
+        string[] scope = ["--application", "shop"];
+        await SaveAsync(scope);
+        await _to.RunAsync(["set", $"{Applications.Transient}members", "1", .. scope]);
+        await InterruptAsync(scope);
+        Assert.NotNull(_to.Store.Restores.Known.Blocking("shop"));
+    }
+
+    [Fact]
+    public async Task A_restore_that_is_abandoned_while_it_runs_does_not_finish()
     {
         await SaveAsync([]);
         _to.Fault = async context =>
         {
-            if (context.Request.Path != "/_/floor") return false;
-            var cursor = context.Request.Query["cursor"] == "" ? "\"k\"" : "null";
-            await context.Response.WriteAsync($$"""{"cursor":{{cursor}},"unreached":["C"]}""");
-            return true;
+            if (IsPart(context)) await _to.RunAsync("restore", "--abandon");
+            return false;
         };
         var terminal = _to.Terminal();
-        Assert.Equal(ExitCode.Ok, await terminal.RunAsync("restore", File));
-        Assert.Single($"{terminal.Error}".Split('\n'), line => line.Contains("floor did not reach node C"));
-    }
-
-    [Fact]
-    public async Task Older_nodes_are_never_cleared_and_take_a_whole_backup_only_of_their_own_cluster()
-    {
-        await SaveAsync([]);
-        await _from.RunAsync("clear", "--yes");
-        _from.Fault = _to.Fault = async context =>
-        {
-            if (context.Request.Path != "/_/floor") return false;
-            await Replies.ProblemAsync(context, 404, "There is no such endpoint.");
-            return true;
-        };
-        var terminal = _to.Terminal();
-        Assert.Equal(ExitCode.Usage, await terminal.RunAsync("restore", File));
-        Assert.Contains("Upgrade the nodes", $"{terminal.Error}");
-        Assert.Equal((0, 0), (_to.Store.Epoch, (await _to.ListAsync()).Count));
-        await _from.RunAsync("restore", File);
-        Assert.Equal((1, 4), (_from.Store.Epoch, (await _from.ListAsync()).Count));
-    }
-
-    [Theory, MemberData(nameof(Scopes))]
-    public async Task A_push_during_a_restore_comes_after_the_saved_entries(string[] scope)
-    {
-        await SaveAsync(scope);
-        PushBeforePart(2, scope);
-        await _to.RunAsync(["restore", File, .. scope]);
-        foreach (var (i, value) in "saved saved saved new".Split(' ').Index())
-            Assert.Equal(value, await PrintedAsync(["get", At(i + 1), .. scope]));
-    }
-
-    [Theory, MemberData(nameof(Scopes))]
-    public async Task A_push_before_the_head_is_kept_and_reported_and_no_saved_position_follows_it(string[] scope)
-    {
-        await SaveAsync(scope);
-        PushBeforePart(1, scope);
-        Assert.Equal(ExitCode.ConditionFailed, await _to.Terminal().RunAsync(["restore", File, .. scope]));
-        Assert.Equal("new", await PrintedAsync(["get", At(1), .. scope]));
-        for (var i = 0; i < 3; i++) await _to.RunAsync(["take", "Q/", .. scope]);
-        Assert.Equal(At(4), await PrintedAsync(["push", "Q/", "x", .. scope]));
-    }
-
-    [Theory, MemberData(nameof(Scopes))]
-    public async Task A_resumed_restore_brings_back_what_was_deleted_since_the_interruption(string[] scope)
-    {
-        await SaveAsync(scope);
-        await InterruptAsync(scope);
-        foreach (var prefix in new[] { "Q/", "_sequences/" })
-            await _to.RunAsync(["del", "--prefix", prefix, "-y", .. scope]);
-        var said = $"{(await _to.RunAsync(["restore", File, .. scope])).Error}";
-        Assert.Contains("Restored 4 of 4 keys.\n1 of them had been deleted", said);
-        Assert.Equal("4", await PrintedAsync(["keys", "--count", .. scope]));
-    }
-
-    [Theory, MemberData(nameof(Scopes))]
-    public async Task A_resumed_restore_counts_its_own_keys_and_later_pushes_as_no_conflict(string[] scope)
-    {
-        await SaveAsync(scope);
-        await InterruptAsync(scope);
-        await _to.RunAsync(["push", "Q/", "new", .. scope]);
-        Assert.EndsWith("Restored 4 of 4 keys.\n", $"{(await _to.RunAsync(["restore", File, .. scope])).Error}");
-    }
-
-    [Theory, MemberData(nameof(Scopes))]
-    public async Task A_resumed_restore_reports_entries_that_were_replaced_since_the_interruption(string[] scope)
-    {
-        await SaveAsync(scope);
-        await InterruptAsync(scope);
-        await _to.RunAsync(["set", At(2), "mine", .. scope]);
-        var terminal = _to.Terminal();
-        Assert.Equal(ExitCode.ConditionFailed, await terminal.RunAsync(["restore", File, .. scope]));
-        Assert.Contains("Restored 3 of 4 keys.", $"{terminal.Error}");
-        Assert.Equal("mine", await PrintedAsync(["get", At(2), .. scope]));
-    }
-
-    [Fact]
-    public async Task A_resumed_restore_fills_an_application_that_was_cleared_since_it_was_left_out()
-    {
-        await _from.RunAsync("set", "k", "saved", "--application", "shop");
-        await SaveAsync([]);
-        await _to.RunAsync("set", "k", "old", "--application", "shop");
-        await InterruptAsync([]);
-        await _to.RunAsync("clear", "--yes", "--application", "shop");
-        await _to.RunAsync("restore", File);
-        Assert.Equal("saved", await PrintedAsync(["get", "k", "--application", "shop"]));
+        Assert.Equal(ExitCode.ConditionFailed, await terminal.RunAsync("restore", File));
+        Assert.Contains("This restore was abandoned", $"{terminal.Error}");
+        Assert.Empty(_to.Store.Restores.Known.DataIds);
     }
 
     [Theory, InlineData(0, 4), InlineData(1, 4), InlineData(3, 4), InlineData(10, 11)]
@@ -198,15 +163,16 @@ public sealed class RestoresBesideClients : IAsyncLifetime
         await _from.RunAsync("backup", File);
     }
 
-    /// <summary>
-    /// The sequence's head is restored and acknowledged. The entries are restored too, but that response never arrives.
-    /// </summary>
+    private static bool IsPart(HttpContext context) =>
+        context.Request.Path.Value!.EndsWith("/_/restore", StringComparison.Ordinal);
+
+    /// <summary>The entries are restored, but the response never arrives.</summary>
     private async Task InterruptAsync(string[] scope)
     {
-        var (terminal, parts) = (_to.Terminal(), 0);
+        var terminal = _to.Terminal();
         _to.Fault = context =>
         {
-            if (context.Request.Path.Value!.EndsWith("/_/restore", StringComparison.Ordinal) && ++parts == 2)
+            if (IsPart(context))
                 context.Response.OnStarting(() =>
                 {
                     terminal.Interrupts.Raise();
@@ -215,14 +181,8 @@ public sealed class RestoresBesideClients : IAsyncLifetime
             return Task.FromResult(false);
         };
         Assert.Equal(ExitCode.Interrupted, await terminal.RunAsync(["restore", File, .. scope]));
+        _to.Fault = _ => Task.FromResult(false);
     }
-
-    private void PushBeforePart(int number, string[] scope) => _to.Fault = async context =>
-    {
-        if (context.Request.Path.Value!.EndsWith("/_/restore", StringComparison.Ordinal) && --number == 0)
-            await _to.RunAsync(["push", "Q/", "new", .. scope]);
-        return false;
-    };
 
     private async Task<string> PrintedAsync(string[] arguments)
     {

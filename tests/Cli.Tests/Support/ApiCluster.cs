@@ -30,7 +30,10 @@ internal sealed class ApiCluster : IAsyncDisposable, IClusterControl
             each => each.Key.Text,
             each => (each.Entry.Value.Bytes.ToArray(), each.Entry.Value.ContentType, each.Entry.ExpiresAt));
 
-    public string ClusterId { get; } = Guid.NewGuid().ToString("N");
+    public string ClusterId => $"{Store.Restores.ClusterId:N}";
+
+    /// <summary>The time in microseconds, to the millisecond: a later restore continues above it.</summary>
+    public long Microseconds => Clock.GetUtcNow().ToUnixTimeMilliseconds() * 1000;
 
     public IReadOnlyList<ScriptedServer> Servers => _servers;
 
@@ -82,6 +85,10 @@ internal sealed class ApiCluster : IAsyncDisposable, IClusterControl
         Assert.True(code == 0, $"exit {code}: {terminal.Error}{terminal.Out}");
         return terminal;
     }
+
+    /// <summary>Runs 'kv push', and returns the new position.</summary>
+    public async Task<long> PushAsync(string prefix, params string[] options) =>
+        SequenceKeys.PositionOf(prefix, $"{(await RunAsync(["push", prefix, "new", .. options])).Out}".Trim())!.Value;
 
     /// <summary>Stores a value without a request.</summary>
     public Task SetAsync(string key, Value value, long expiresAt = 0) =>

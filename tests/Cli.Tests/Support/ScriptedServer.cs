@@ -35,11 +35,13 @@ internal sealed class ScriptedServer : IAsyncDisposable, IClusterView
     /// <summary>The reason it gives for not being ready; null: it is ready.</summary>
     public string? Problem { get; set; }
 
+    public int FeatureLevel { get; set; } = 6;
+
     public ClusterStatus Status => new(
         Name, "up", Problem is null, Problem, _cluster.ClusterId, 1, _cluster.Store.Epoch,
         _cluster.Listed ?? [new(Name, "self", true, null, null, true, 5, 4096, 0)], Verification: _cluster.Verification)
     {
-        FeatureLevel = 6,
+        FeatureLevel = FeatureLevel,
     };
 
     /// <summary>Whether it leaves every request unanswered, even one for its status.</summary>

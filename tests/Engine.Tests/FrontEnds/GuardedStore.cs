@@ -17,6 +17,8 @@ public sealed class GuardedStore(INodeStore inner) : INodeStore
 
     public IHistoryStore? Histories => inner.Histories;
 
+    public IRestoreStore? Restores => inner.Restores;
+
     /// <summary>Runs once, between the arrival of the next change and its proposal.</summary>
     public Func<Task>? BeforeNextChange { get; set; }
 

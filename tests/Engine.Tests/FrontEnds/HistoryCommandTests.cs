@@ -93,14 +93,19 @@ public sealed class HistoryCommandTests(FrontEndNode node) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_revert_of_a_wide_prefix_leaves_the_holder_of_a_lock_alone()
+    public async Task A_revert_neither_takes_a_lock_away_nor_gives_it_back()
     {
-        const string Own = "--application locking";
+        const string Own = "--application locking", Holder = "locks/job/holder";
         await OkAsync($"history keep * --count 3 {Own}");
-        await OkAsync($"set locks/job/holder me {Own}");
-        var time = JsonElement.Parse(await OkAsync($"history locks/job/holder --json {Own}")).GetProperty("time");
-        Assert.StartsWith("refused", await FailsAsync($"revert --prefix * --before {time} {Own}", 3, "1 refused"));
-        Assert.Equal("me", await OkAsync($"get locks/job/holder {Own}"));
+        await OkAsync($$"""set {{Holder}} {"value":"me","id":"1"} --ttl 3600 {{Own}}""");
+        var time = JsonElement.Parse(await OkAsync($"history {Holder} --json {Own}")).GetProperty("time");
+        foreach (var prefix in new[] { "*", "locks/" })
+            Assert.StartsWith(
+                "refused", await FailsAsync($"revert --prefix {prefix} --before {time} {Own}", 3, "1 refused"));
+        Assert.Contains("me", await OkAsync($"get {Holder} {Own}"));
+
+        await OkAsync($"del {Holder} {Own}");
+        await FailsAsync($"revert {Holder} {Own}", 1, "belongs to a lock");
     }
 
     [Fact]

@@ -40,8 +40,6 @@ internal sealed class Maintenance(TroubledCluster cluster, IKeyValueClient copy,
     private async Task BackUpAsync()
     {
         using var printed = JsonDocument.Parse(await KvAsync($"backup {Backup} --force --json"));
-        if (!printed.RootElement.GetProperty("snapshot").GetBoolean())
-            throw new StoreUnavailableException("The backup is not of one instant.");
         _floor = printed.RootElement.GetProperty("highestRevision").GetInt64();
     }
 
@@ -49,7 +47,7 @@ internal sealed class Maintenance(TroubledCluster cluster, IKeyValueClient copy,
     private async Task RestoreCopyAsync()
     {
         var command = $"restore {Backup} --application {Shop.Bank} --as {Copy}";
-        if (!File.Exists($"{Backup}.kv-restore"))
+        if (!(await KvAsync($"{command} --dry-run")).Contains("would resume", StringComparison.Ordinal))
             await copy.TransactAsync(new Transaction()
                 .Then(new BatchOperation.Increment(Shop.Accounts[0])) // a retry that writes nothing ends as unknown
                 .Then(Shop.Accounts.Select(key => new BatchOperation.Delete(key))));

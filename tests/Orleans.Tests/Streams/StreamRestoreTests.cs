@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.Configuration;
 using OrleansKv.Embedded;
+using OrleansKv.TestKit.Processes;
 
 namespace OrleansKv.Providers.Tests.Streams;
 
@@ -30,7 +31,35 @@ public sealed class StreamRestoreTests
         await second.StopAsync().Soon();
     }
 
-    private static async Task<IHost> StartAsync(string data, string? restoreFrom)
+    [Fact, Tier(2)]
+    public async Task A_reader_that_outlives_a_restore_delivers_new_events_with_higher_tokens()
+    {
+        using var folder = new TempFolder();
+        var (inbox, port) = (new Inbox(), FreePorts.NextRange(3));
+        using var silo = await StartAsync(folder["data"], restoreFrom: null, port);
+        var client = silo.Services.GetRequiredService<IClusterClient>();
+        await inbox.Implicit(client).OnNextAsync("1");
+        await KvAsync($"backup {folder["backup"]}");
+        foreach (var number in Inbox.Numbers(2, 4)) await inbox.Implicit(client).OnNextAsync(number);
+        await inbox.UntilAsync("4");
+
+        foreach (var prefix in new[] { "streams/events/events/", "_sequences/" })
+            await KvAsync($"del --prefix {prefix} --yes");
+        await KvAsync($"restore {folder["backup"]} --prefix streams/events/events/");
+        await inbox.Implicit(client).OnNextAsync("5");
+        await inbox.UntilAsync("5");
+        Assert.Equal(Inbox.Numbers(1, 5), inbox.Events);
+        Assert.True(inbox.TokenOf("5").SequenceNumber > inbox.TokenOf("4").SequenceNumber);
+        await silo.StopAsync().Soon();
+
+        async Task KvAsync(string words)
+        {
+            var run = await KvCommand.RunAsync(folder.Path, $"{words} --application shop --server 127.0.0.1:{port}");
+            Assert.True(run.Code == 0, $"kv {words} ended with {run}");
+        }
+    }
+
+    private static async Task<IHost> StartAsync(string data, string? restoreFrom, int? httpPort = null)
     {
         var host = Host.CreateEmptyApplicationBuilder(new()).UseOrleans(silo => silo
             .Configure<ClusterOptions>(o => (o.ServiceId, o.ClusterId) = ("shop", "test"))
@@ -38,7 +67,7 @@ public sealed class StreamRestoreTests
             .UseOrleansKv(o =>
             {
                 o.Nodes.Add(FreePorts.NextAddress());
-                (o.DataFolder, o.RestoreFrom) = (data, restoreFrom);
+                (o.DataFolder, o.RestoreFrom, o.HttpPort) = (data, restoreFrom, httpPort);
             })
             .AddOrleansKvStreams(Inbox.Provider)).Build();
         await host.StartAsync().Soon();

@@ -53,7 +53,7 @@ public sealed class BackupTests(CommandLine kv) : IClassFixture<CommandLine>
         Assert.True(first.Code == 0, first.ToString());
         CommandLine.Watch(home);
         Assert.Equal("saved", (await KvCommand.RunAsync(home, "get saved --server C")).Output);
-        Assert.Contains("\"revision\":42", (await KvCommand.RunAsync(home, "set saved newer --json")).Output);
+        Assert.Matches("\"revision\":\\d{16}", (await KvCommand.RunAsync(home, "set saved newer --json")).Output);
         Assert.Contains("not restored again", (await KvCommand.RunAsync(home, up)).ToString());
         Assert.Equal("newer", (await KvCommand.RunAsync(home, "get saved")).Output);
         Assert.Equal(0, (await KvCommand.RunAsync(home, "down")).Code);

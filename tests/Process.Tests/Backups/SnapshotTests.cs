@@ -71,7 +71,8 @@ public sealed class SnapshotTests(BareCluster shared, ITestOutputHelper output) 
         foreach (var node in cluster.Nodes) node.Program = released.Node;
         await cluster.StartAsync();
         await using var writers = await DependentWriters.StartAsync(cluster.Home, [cluster.A, cluster.B]);
-        Assert.Contains("is not a snapshot", $"{await KvAsync(cluster, $"backup {File}")}", StringComparison.Ordinal);
+        Assert.Equal(4, (await KvCommand.RunAsync(cluster.Home, $"backup {File}")).Code);
+        Assert.Contains("is not a snapshot", $"{await KvAsync(cluster, $"backup {File} --key-by-key")}");
         Assert.False((await DependentWriters.ReadAsync(File)).Header.IsSnapshot);
         await released.KvAsync(cluster.Home, $"restore {File} --dry-run");
         foreach (var node in cluster.Nodes)

@@ -101,7 +101,7 @@ public sealed class HistoryTests : IAsyncLifetime
         await _engine.ClearAsync(Admin, header.Totals.HighestRevision, default);
         await Poll.UntilAsync("A has stored the clear", () => _cluster["A"].Cluster.Terms.Epoch > 1);
         var restored = await new RestoreRun(_engine, Admin, new("restore")).RunAsync([.. reader.Entries()], default);
-        Assert.Equal(new(Created: 2, 0, 0, null), restored.Value);
+        Assert.Equal(new(Created: 2, 0, 0, 0, null), restored.Value);
         Assert.Equal(before, await HistoriesAsync());
 
         using (var locked = LockedStore.Lock(_folder["A"]))

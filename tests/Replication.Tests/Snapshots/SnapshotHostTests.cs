@@ -84,7 +84,8 @@ public sealed class SnapshotHostTests
             using var writer = new Backups.BackupWriter(folder["backup"]);
             var header = await engine.BackupAsync(
                 Admin with { Application = application }, writer, Guid.Empty, replace: true, default);
-            Assert.Equal((BackupHeader.OfOneInstant, keys), (header.Version, (int)header.Totals.Keys));
+            var version = application is null ? BackupHeader.OfOneInstant : BackupHeader.OfOneInstantWithDataIds;
+            Assert.Equal((version, keys), (header.Version, (int)header.Totals.Keys));
             Assert.True(header.Totals.HighestRevision >= deleted.Revision);
         }
     }

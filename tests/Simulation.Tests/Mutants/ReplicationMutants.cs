@@ -24,7 +24,7 @@ internal static class ReplicationMutants
         .. RetryMutants.All,
         .. GroupMutants.All,
         .. StrandedMutants.All, .. FailedWriteMutants.All,
-        .. HistoryMutants.All,
+        .. HistoryMutants.All, .. RestoreMutants.All,
         .. SlownessMutants.All,
         .. GrainMutants.All,
         .. FleetMutants.All,

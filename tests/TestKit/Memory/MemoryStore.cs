@@ -16,6 +16,10 @@ public sealed class MemoryStore(TimeProvider clock) : IKeyValueStore
     private long _floor;
     private long _cuts;
 
+    public MemoryRestores Restores { get; } = new();
+
+    public bool TakesSnapshots { get; set; } = true;
+
     public long Epoch
     {
         get
@@ -139,6 +143,7 @@ public sealed class MemoryStore(TimeProvider clock) : IKeyValueStore
     {
         lock (_lock)
         {
+            if (cursor is null && !TakesSnapshots) return new SnapshotPage.Failed("The disk is full.");
             if (cursor is null) _snapshots[++_cuts] = ([.. Entries(prefix)], HighestRevision);
             cursor ??= new(_cuts, 1, false, "0");
             if (!_snapshots.TryGetValue(cursor.Cut, out var snapshot)) return new SnapshotPage.Failed("It is lost.");

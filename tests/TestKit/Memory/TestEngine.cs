@@ -16,6 +16,8 @@ public static class TestEngine
     {
         public IHistoryStore? Histories => histories;
 
+        public IRestoreStore? Restores => (store as MemoryStore)?.Restores;
+
         public ValueTask<ReadResult> GetAsync(Key key, Consistency consistency, CancellationToken cancellationToken) =>
             store.GetAsync(key, consistency, cancellationToken);
 

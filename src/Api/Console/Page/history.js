@@ -7,6 +7,7 @@ import { showDiff } from './diff.js';
 import { el } from './dom.js';
 import { request } from './editor.js';
 import { itemsOf, membersOf, shortJson } from './json.js';
+import { lockOf } from './lock.js';
 import { Refusal, conflictTitle, failure, loading, run } from './message.js';
 import { NONE, count, time, visible } from './text.js';
 import { secondsLeft } from './ttl.js';
@@ -15,6 +16,7 @@ import { linesOf, readValue } from './value.js';
 const PREVIEW = 80;
 const WORDS = { put: 'Set', delete: 'Deleted', expire: 'Expired' };
 const EXPIRED = 'This value has expired, so it cannot be brought back.';
+const OF_LOCK = 'The key belongs to a lock, which a revert neither takes away nor gives back.';
 
 /** Its chunks are other keys, which a revert would not bring back. */
 const LARGE_STATE = 'application/vnd.orleanskv.state';
@@ -109,7 +111,8 @@ function revertAction(revision, before, after, context) {
   const why = !before && !after ? 'The key is deleted now, as it was then.'
     : hasExpired(before) ? EXPIRED
       : before?.type === LARGE_STATE ? 'A large grain state can be brought back only from a backup.'
-        : null;
+        : [before, after].some(value => value && lockOf(value)?.isClaim) ? OF_LOCK
+          : null;
   if (why) return [el('p', { class: 'hint' }, why)];
   const message = el('div');
   const id = newId();

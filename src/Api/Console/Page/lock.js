@@ -24,6 +24,8 @@ export function lockOf(value) {
     name,
     isHolder: Boolean(isHolder),
     isRenewed: Boolean(value.expiresAt),
+    // Whether a lock client wrote the value, as opposed to data that only has such a key.
+    isClaim: Boolean(value.expiresAt) && (!isHolder || isRecord),
     // Any other value holds the lock too.
     holder: isRecord ? JSON.parse(members.value) : value.text ?? '(bytes)',
     id: isRecord ? members.id : value.data.join(),

@@ -98,7 +98,7 @@ internal sealed class PolicyEdits(ClusterContext cluster, KeyOperations operatio
         PolicyTable.Of(table.Policies.Select(policy =>
             FutureTimes.IsAhead(policy.Since?.ToUnixTimeMilliseconds() ?? 0, now)
                 ? policy with { Since = new UnixTime(now).Date }
-                : policy));
+                : policy)).WithRestores(table.Restores);
 
     /// <summary>
     /// Whether every peer reports that it uses this version or a later one. False if the voters have changed meanwhile,

@@ -69,8 +69,8 @@ internal sealed class FloorRaise(ClusterContext cluster, KeyOperations keys, lon
 
     /// <summary>
     /// Keeps sending the new revision floor to a node until that node has stored it. A node that was unreachable may
-    /// still create keys below the floor under its old term. The other replicas reject those writes, but a later
-    /// prepare would adopt them from the node's own replica.
+    /// still create keys below the floor under its old term. The other replicas reject those writes, but until
+    /// they have reconciled (rule R190), a later prepare would adopt them from the node's own replica.
     /// </summary>
     private async Task DeliverAsync(NodeId node)
     {

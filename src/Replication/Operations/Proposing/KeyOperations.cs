@@ -41,6 +41,10 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
         if (await cluster.WithPolicyAsync(key, stamped, deadline) is not { } attempt)
             return cluster.Refusals.Unanswered;
 
+        // An unfinished restore would keep this change in place of the saved value (rule R176).
+        if (!change.Options.IsRestore && cluster.Policies.Last.Restores.RefusalOfWrite(key) is { } restoring)
+            return restoring;
+
         var usesLog = UsesLog(key, change);
         Entry[] seen = []; // the entry, if any, for which the proposer found the retry log too old
         while (true)

@@ -77,6 +77,9 @@ internal sealed class GroupDecision(
 
         var decision = await plan.Decide(states, new(median.Latest));
         var writes = TransactionRules.Writes(plan, stamp, entries, decision, PolicyOf);
+        foreach (var key in writes.Keys)
+            if (!plan.Identity.Options.IsRestore && policies.Restores.RefusalOfWrite(key) is { } restoring)
+                return restoring; // rule R176
         if (LockCodec.WriteRecord(writes) is not { } record)
             return Writes.Count > 0 ? null : TransactionPlan.TooMuchWritten;
         if (Writes.Count > 0 && _bytes + record.Bytes.Length > Limits.ValueBytes) return null;

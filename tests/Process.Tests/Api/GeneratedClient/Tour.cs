@@ -86,6 +86,11 @@ await (await api.Backup.GetAsync(r => r.QueryParameters.Prefix = "h/")).CopyToAs
 await api.Backup.PostAsync(r => r.QueryParameters.Keys = 2);
 Check((await api.DeletePath.PostAsync(r => r.QueryParameters.Prefix = "h/")).Deleted == 2);
 backup.Position = 0;
+var restore = $"{Guid.NewGuid()}";
+await api.Restores.PostAsync(
+    new() { Id = restore, Source = "tour", Floor = 0, Blocked = [], LeftOut = [], DataIds = [] });
+Check((await api.Restores.GetAsync()).Unfinished is [{ Source: "tour" }]);
+await api.Restores.DeleteAsync(r => r.QueryParameters.Id = restore);
 Check((await api.Restore.PostAsync(backup, r => r.Headers.Add("Idempotency-Key", "tour"))).Restored == 2);
 
 // The cluster

@@ -22,7 +22,7 @@ internal static class HistoryScenarios
         AGroupKeepsEachMember, ABackupRestoresHistories, ARestoreLeavesALivingHistory, ALiftAddsNoRevision,
         APurgeTakesHiddenRevisions, AWatchResumesBetweenRevisions, AWiderPolicyShowsNothingAgain,
         AWatchDeliversARestoredRevision, AWatchReportsWhatARestoreReplaced, OnlyListingsOfHistoriesReadDeletedKeys,
-    }.ToDictionary(scenario => scenario.Method.Name);
+    }.Concat(RestoreScenarios.All).ToDictionary(scenario => scenario.Method.Name);
 
     public static readonly Caller Admin = new(Grant.Everything("a test"), FrontEndRules.Default);
 

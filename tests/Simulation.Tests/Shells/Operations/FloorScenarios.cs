@@ -16,6 +16,7 @@ internal static class FloorScenarios
         ARaisedFloorEndsTheShareTermOfAnAbsentNode, ARaisedFloorLiftsTombstonesAndKeepsValues,
         ARaisedFloorWaitsForALock, ARaisedFloorKeepsIds, ARaisedFloorReachesEveryPage, ARaisedFloorFollowsANode,
         ARaisedFloorLiftsItsPrefix, AClearWithAFloorSharesItsEpochWithAnother,
+        ARaisedFloorHoldsForANodeThatWasCutOff,
     ];
 
     private static void Raise(TransactionScript s, string prefix = "")
@@ -69,6 +70,24 @@ internal static class FloorScenarios
         ExpectAbove(s, keys[1]);
     }
 
+    /// <summary>A is never sent the floor, but the others rule out what it writes below it (rule R191).</summary>
+    private static void ARaisedFloorHoldsForANodeThatWasCutOff(TransactionScript s)
+    {
+        s.Until("A has a share term", () => s.A.Host!.Cluster.Share is not null);
+        var key = Enumerable.Range(0, 99).Select(i => Key.From($"new{i}")).First(key => s.World.OwnerOf(key) == s.A);
+        s.World.Cut(s.A.Id, s.B.Id);
+        s.World.Cut(s.A.Id, s.C.Id);
+        s.Pass(2 * Suspicion);
+        var page = s.Do(s.B, host => host.Store.RaiseFloorAsync(Floor, "", null, default).AsTask());
+        Expect((null, $"{s.A.Id}"), (page.Error, string.Join(' ', page.Unreached)), "a raise that A has missed");
+        s.World.Loses = request => request is PeerRequest.Protocol { Request: Consensus.Request.RaiseFloor };
+        s.World.Heal();
+        s.Until("A is back", () => s.A.Host!.IsReady);
+        var put = Change.Set(s.World.NewId(), Attempt.ValueOf(1));
+        var result = s.Do(s.A, host => host.Store.ChangeAsync(key, put, default).AsTask());
+        Expect(true, result is WriteResult.Committed { Revision: > Floor }, $"A's first put ends as {result}");
+    }
+
     private static void ARaisedFloorLiftsItsPrefix(TransactionScript s)
     {
         Key[] keys = [.. ((string[])["l", "m", "m/1", "n"]).Select(name => Key.From(name))];
@@ -80,6 +99,8 @@ internal static class FloorScenarios
 
     private static void ARaisedFloorFollowsANode(TransactionScript s)
     {
+        // No replica can reconcile, so only the floor itself keeps A's key from beginning below it.
+        s.World.Loses = request => request is PeerRequest.Protocol { Request: Consensus.Request.Seal };
         var isBack = false;
         var keys = RaiseWithoutA(s, () => isBack);
         isBack = true;
