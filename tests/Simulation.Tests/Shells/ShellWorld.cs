@@ -68,6 +68,11 @@ internal sealed class ShellWorld : SimulatedWorld
     /// <summary>For scenarios: catch-up finds nothing. Safety must not depend on it.</summary>
     public bool HidesChanges { get; set; }
 
+    /// <summary>
+    /// For scenarios: no replica can reconcile (rule R190), as while a peer is behind. Other rules must hold alone.
+    /// </summary>
+    public bool PreventsReconciling { get; set; }
+
     /// <summary>For scenarios: every disk knows the digest of all its rows, whatever the seed.</summary>
     public bool KnowsCensuses { get; set; }
 
@@ -103,7 +108,8 @@ internal sealed class ShellWorld : SimulatedWorld
     /// would pass for proof that nothing is missing (rule R190).
     /// </summary>
     public bool IsLost(PeerRequest request) =>
-        Loses?.Invoke(request) == true || (HidesChanges && request is PeerRequest.Protocol(Request.Seal));
+        Loses?.Invoke(request) == true
+        || ((HidesChanges || PreventsReconciling) && request is PeerRequest.Protocol(Request.Seal));
 
     /// <summary>The value in place once all voters agree; null: there is none.</summary>
     public Entry? Chosen(Key key) => Nodes.First(node => node.IsVoter).Disk.Shows(key).Item2;

@@ -34,11 +34,10 @@ internal static class ControlKeyScenarios
         Expect(2, stage['B'].Disk.Content.State.Epoch, "the clear epoch");
     }
 
-    /// <summary>No seal arrives, as while a replica is behind, so only the settling of the key can decide it.</summary>
     private static void AClearThatOneNodeAcceptedNeverHappens(Stage stage)
     {
+        stage.World.PreventsReconciling = true;
         stage.Strand(ControlKeys.ClearTarget, ClearAsync);
-        stage.World.Loses = request => request is PeerRequest.Protocol(Request.Seal);
         ALaterPutSurvives(stage);
     }
 
@@ -64,6 +63,7 @@ internal static class ControlKeyScenarios
 
     private static void TheEvidenceOfAClearIsNotErased(Stage stage)
     {
+        stage.World.PreventsReconciling = true;
         stage.Strand(ControlKeys.ClearTarget, ClearAsync);
         var erase = new Request.Erase(ControlKeys.ClearTarget, ClearEpochs.OfSystemKeys, Ballot.None);
         foreach (var name in "BC")
@@ -74,6 +74,7 @@ internal static class ControlKeyScenarios
     /// <summary>Only A and C have promised, and C is removed before it has settled the key.</summary>
     private static void AClearDoesNotOutlastItsWitnesses(Stage stage)
     {
+        stage.World.PreventsReconciling = true;
         var key = ControlKeys.ClearTarget;
         var term = new Ballot(1000, stage['A'].Id, 1, 0);
         stage.World.AddNodes(1);
@@ -214,6 +215,7 @@ internal static class ControlKeyScenarios
     /// <summary>Release 0.8 holds the term of the key, so the survivors have no promise when they upgrade.</summary>
     private static void ATokenOfAnOlderReleaseNeverWorks(Stage stage)
     {
+        stage.World.PreventsReconciling = true;
         stage.Ask('A', host => CreateTokenAsync(host, "first"));
         stage.Pass(1000);
         stage.Crash("BC");

@@ -347,6 +347,7 @@ internal static class VoterChangeScenarios
     /// <summary>A removed disk holds a value whose tombstone has been erased since (rule R73).</summary>
     private static void UsedDisk(Stage stage)
     {
+        stage.World.PreventsReconciling = true;
         var key = stage.World.Keys[0];
         stage.Write('A', key, 1);
         stage.ChangeTo('A', "AB");

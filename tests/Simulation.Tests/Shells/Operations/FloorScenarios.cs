@@ -99,8 +99,7 @@ internal static class FloorScenarios
 
     private static void ARaisedFloorFollowsANode(TransactionScript s)
     {
-        // No replica can reconcile, so only the floor itself keeps A's key from beginning below it.
-        s.World.Loses = request => request is PeerRequest.Protocol { Request: Consensus.Request.Seal };
+        s.World.PreventsReconciling = true;
         var isBack = false;
         var keys = RaiseWithoutA(s, () => isBack);
         isBack = true;

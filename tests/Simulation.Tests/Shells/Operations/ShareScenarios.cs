@@ -117,6 +117,7 @@ internal static class ShareScenarios
     /// </summary>
     private static void AClearedRowIsOverwrittenAfterTheCopy(TransactionScript s)
     {
+        s.World.PreventsReconciling = true;
         var key = Enumerable.Range(0, 99).Select(i => Key.From($"c{i}")).First(one => s.World.OwnerOf(one) == s.A);
         var owner = s.A.Host!.Cluster;
         s.Put(s.X, 1);
