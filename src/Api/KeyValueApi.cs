@@ -37,6 +37,7 @@ public static class KeyValueApi
         services.AddSingleton<Router>();
         services.AddSingleton<Routes>();
         services.AddSingleton<Gate>();
+        services.AddSingleton<Commands>();
         services.AddSingleton<TokenEndpoint>();
         services.AddSingleton<KeyEndpoint>();
         services.AddSingleton<ReadEndpoint>();

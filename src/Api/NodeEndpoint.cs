@@ -92,6 +92,7 @@ internal sealed class NodeEndpoint(IClusterView view, IClusterControl control, S
         var asked = NodeChangeRequest.Parse(request.Query);
         if (asked.Problem is { } problem) return problem;
         if (await RequestBody.UnwantedAsync(request.Context, Bodiless) is { } unwanted) return unwanted;
+        if (ProblemOfCondition(request) is { } outdated) return outdated;
         var failure = await (asked.Value! switch
         {
             { Replace: { } node } => control.ReplaceDiskAsync(node),
@@ -104,6 +105,23 @@ internal sealed class NodeEndpoint(IClusterView view, IClusterControl control, S
             return asked.Value!.Replace is null ? Problems.NotChanged(refusal) : Problems.NotReplaced(refusal);
         request.Context.Response.StatusCode = StatusCodes.Status204NoContent;
         return null;
+    }
+
+    /// <summary>
+    /// Checks the If-Match header of a change of the voters, which names the configuration epoch that the client saw.
+    /// It keeps a delayed request from undoing a later change, even if no attempt was answered.
+    /// </summary>
+    private Problem? ProblemOfCondition(ApiRequest request)
+    {
+        if (!Preconditions.AreGiven(request.Headers)) return null;
+        if (request.Headers is not { IfMatch: [{ } tag], IfNoneMatch: [] } || !EntityTag.TryParse(tag, out var seen))
+            return Problems.BadRequest("The condition must be the configurationEpoch of the status: If-Match: \"3\".");
+        var epoch = view.Status.ConfigurationEpoch;
+        if (epoch <= seen) return null;
+        return ResultMap.ProblemOf(new WriteResult.ConditionFailed(epoch))! with
+        {
+            Detail = $"The voters have changed since configuration epoch {seen}; nothing was changed.",
+        };
     }
 
     public async ValueTask<Problem?> VerifyAsync(ApiRequest request)

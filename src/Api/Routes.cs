@@ -26,7 +26,7 @@ internal sealed class Routes
         BatchEndpoint batches, BackupEndpoint backups, DocsEndpoint docs, ConsoleEndpoint console,
         TokenEndpoint tokens, MetricsEndpoint metrics, TakeEndpoint takes, PushEndpoint pushes,
         TransactionEndpoint transactions, FolderEndpoint folders, HistoryEndpoint histories, PolicyEndpoint policies,
-        RestoreEndpoint restores)
+        RestoreEndpoint restores, Commands commands)
     {
         Route[] ofKeys =
         [
@@ -35,25 +35,25 @@ internal sealed class Routes
             new(Get, "_/key", Role.Read, keys.AnswerNamedAsync, KeysIn.NameParameter),
             new(Any, "_/key", Role.Write, keys.AnswerNamedAsync, KeysIn.NameParameter),
             new(Any, "_/*", Role.Admin, keys.AnswerReservedAsync),
-            new(Post, Clear, Role.Admin, writes.ClearAsync),
+            new(Post, Clear, Role.Admin, commands.Once(writes.ClearAsync)),
             new(Post, "_/batch", Role.Read, batches.AnswerAsync), // each operation is authorized separately
             new(Post, "_/txn", Role.Read, transactions.AnswerAsync), // likewise, in both branches
             new(Get, "_/keys", Role.Read, listing.AnswerAsync, KeysIn.PrefixParameter),
             new(Get, "_/folder", Role.Read, folders.ReadAsync, KeysIn.PrefixParameter),
-            new(Post, "_/delete", Role.Write, folders.DeleteAsync, KeysIn.PrefixParameter),
+            new(Post, "_/delete", Role.Write, commands.Once(folders.DeleteAsync), KeysIn.PrefixParameter),
             new(Post, "_/push", Role.Write, pushes.AnswerAsync, KeysIn.PrefixParameter),
             new(Post, "_/take", Role.Write, takes.AnswerAsync, KeysIn.PrefixParameter),
             new(Get, "_/watch", Role.Read, watch.AnswerAsync, KeysIn.PrefixParameter) { IsAlwaysAdmitted = true },
             new(Get, "_/history", Role.Read, histories.ReadAsync, KeysIn.NameParameter),
-            new(Delete, "_/history", Role.Admin, histories.PurgeAsync, KeysIn.NameParameter),
+            new(Delete, "_/history", Role.Admin, commands.Once(histories.PurgeAsync), KeysIn.NameParameter),
             new(Get, "_/histories", Role.Read, histories.ListAsync, KeysIn.PrefixParameter),
-            new(Delete, "_/histories", Role.Admin, histories.PurgeAllAsync, KeysIn.PrefixParameter),
+            new(Delete, "_/histories", Role.Admin, commands.Once(histories.PurgeAllAsync), KeysIn.PrefixParameter),
             new(Get, "_/history/policies", Role.Read, policies.ListAsync), // those whose keys the caller may read
-            new("PUT", "_/history/policies", Role.Admin, policies.SetAsync, KeysIn.PrefixParameter)
+            new("PUT", "_/history/policies", Role.Admin, commands.Once(policies.SetAsync), KeysIn.PrefixParameter)
             {
                 TakesPattern = true,
             },
-            new(Delete, "_/history/policies", Role.Admin, policies.EndAsync, KeysIn.PrefixParameter)
+            new(Delete, "_/history/policies", Role.Admin, commands.Once(policies.EndAsync), KeysIn.PrefixParameter)
             {
                 TakesPattern = true,
             },
@@ -72,7 +72,7 @@ internal sealed class Routes
             new(Get, "_/openapi.json", Role.None, DocsEndpoint.DocumentAsync),
             new(Get, "_/tokens", Role.Admin, tokens.ListAsync),
             new(Post, "_/tokens", Role.Admin, tokens.CreateAsync),
-            new(Delete, "_/tokens", Role.Admin, tokens.RevokeAsync),
+            new(Delete, "_/tokens", Role.Admin, commands.Once(tokens.RevokeAsync)),
             new(Post, "_/verify", Role.Admin, node.VerifyAsync),
         ];
         Route[] monitoring =
@@ -81,7 +81,7 @@ internal sealed class Routes
             new(Get, "_/health/ready", Role.None, node.ReadyAsync),
             new(Get, "_/metrics", Role.Read, metrics.AnswerAsync),
             new(Get, "_/cluster", Role.Read, node.ClusterAsync),
-            new(Post, "_/cluster", Role.Admin, node.ChangeAsync),
+            new(Post, "_/cluster", Role.Admin, commands.Once(node.ChangeAsync)) { WorksWithoutMajority = true },
             // The console's files need no token, because it is the console that prompts for one.
             .. ConsoleEndpoint.Paths.Select(path => new Route(Get, path, Role.None, ConsoleEndpoint.SendAsync)),
         ];

@@ -78,7 +78,10 @@ internal sealed class GrainKeyValueClient : IChangeClient
         var call = new TransactionCall(
             [.. prepared.If.Select(test => TransactionStep.From(test.Key, new(default, null, test.Condition)))],
             [.. prepared.Then.Select(step => TransactionStep.From(step.Key, step.Change))],
-            [.. prepared.Else.Select(step => TransactionStep.From(step.Key, step.Change))], prepared.IdempotencyKey);
+            [.. prepared.Else.Select(step => TransactionStep.From(step.Key, step.Change))], prepared.IdempotencyKey)
+        {
+            KeepsReceipt = prepared.KeepsReceipt,
+        };
         var routingKey = _routingKeys.Choose(prepared);
         return prepared.EndOf(await _calls.RunAsync<TransactionResult>(
             prepared.AsOperation(),

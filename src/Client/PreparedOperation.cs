@@ -34,6 +34,7 @@ internal readonly record struct PreparedOperation(
         var ttl = (operation.NeedsTtl ? timeToLive : given.TimeToLive)?.TotalMilliseconds ?? 0;
         var change = operation.NewChange(
             given.Condition, value, by, (long)Math.Ceiling(ttl), given.ExpiresAt?.ToUnixTimeMilliseconds() ?? 0);
+        if (given is { IdempotencyKey: not null, NeedsNoReceipt: false }) change = change with { KeepsReceipt = true };
         return new(valid, change, given.IdempotencyKey, given.Deadline)
         {
             Given = given.Condition,

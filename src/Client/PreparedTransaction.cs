@@ -68,6 +68,9 @@ internal sealed class PreparedTransaction
     /// <summary>The idempotency key that all attempts share; null if the transaction only reads.</summary>
     public string? IdempotencyKey { get; }
 
+    /// <summary>Whether the caller chose the idempotency key, and so may repeat it in a later call.</summary>
+    public bool KeepsReceipt => _given.IdempotencyKey is not null;
+
     public bool IsReadOnly => IdempotencyKey is null;
 
     public TimeSpan? Deadline => _given.Deadline;

@@ -8,8 +8,8 @@ namespace OrleansKv.Client;
 public sealed class Transaction
 {
     /// <summary>
-    /// A string of 1 to 255 printable ASCII characters by which the store recognizes retries of this transaction, even
-    /// after the caller restarts. If null, each call generates one.
+    /// A string of 1 to 255 printable ASCII characters by which the store recognizes retries of this transaction. A
+    /// later call with the same string gets the first result for ten minutes. If null, each call generates one.
     /// </summary>
     public string? IdempotencyKey { get; init; }
 

@@ -24,10 +24,17 @@ public sealed record WriteOptions
     internal DateTimeOffset? ExpiresAt { get; init; }
 
     /// <summary>
-    /// A string of 1 to 255 printable ASCII characters by which the store recognizes retries of this change, even after
-    /// the caller restarts. If null, each call generates one.
+    /// A string of 1 to 255 printable ASCII characters by which the store recognizes retries of this change. A later
+    /// call with the same string gets the first result for ten minutes, which makes the change cost as much as a
+    /// transaction. If null, each call generates one for its own retries.
     /// </summary>
     public string? IdempotencyKey { get; init; }
+
+    /// <summary>
+    /// Whether the store need not keep a receipt for <see cref="IdempotencyKey"/>, because this library chose it and
+    /// repeats it only promptly.
+    /// </summary>
+    internal bool NeedsNoReceipt { get; init; }
 
     /// <summary>
     /// The time limit for the call, including retries. It must be positive; null uses

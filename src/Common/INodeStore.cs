@@ -29,6 +29,9 @@ public interface INodeStore : IKeyValueStore
     /// <summary>Access to the state of restores; null if this store keeps none.</summary>
     IRestoreStore? Restores => null;
 
+    /// <summary>Access to the receipts of commands; null if this store keeps none.</summary>
+    ICommandStore? Commands => null;
+
     /// <summary>Runs a strictly serializable transaction.</summary>
     /// <param name="deadline">
     /// The time by this node's clock at which to give up, or none. The operation timeout applies in any case.

@@ -29,6 +29,15 @@ public sealed record TransactionPlan(
     /// </summary>
     public IReadOnlyList<Change> Requests { get; init; } = [];
 
+    /// <summary>The index of the receipt key that the store has added (rule R180); null if there is none.</summary>
+    public int? ReceiptIndex { get; init; }
+
+    /// <summary>
+    /// Whether the plan only applies its <see cref="Identity"/> to its first key. That key then records the change as
+    /// it would without a transaction, so attempts of either kind recognize each other (rule R181).
+    /// </summary>
+    public bool IsOneChange { get; init; }
+
     /// <summary>Whether a client may retry the transaction, and expects it to be applied only once.</summary>
     public bool MayBeRetried => MayWrite.Count > 0 && (Identity.Fingerprint != 0 || Requests.Count > 0);
 
@@ -129,6 +138,12 @@ public readonly record struct KeyVersion(long Epoch, long Revision);
 public sealed record TransactionDecision(IReadOnlyList<KeyUpdate> Updates, ReadOnlyMemory<byte> Receipt = default)
 {
     public static readonly TransactionDecision None = new([]);
+
+    /// <summary>
+    /// The whole result, for the plan's receipt key. It is stored even without updates. Null if the request is rejected
+    /// for a passing reason, such as overload, so that a repeat is decided again.
+    /// </summary>
+    public ReadOnlyMemory<byte>? Answer { get; init; }
 }
 
 /// <summary>A transaction's write of one key.</summary>
@@ -138,6 +153,9 @@ public readonly record struct KeyUpdate(int Index, Value? Value, UnixTime Expiry
 {
     /// <summary>A result that this key stores for retries, instead of the result of the whole transaction.</summary>
     public Value? Receipt { get; init; }
+
+    /// <summary>The number or value that this key stores for retries, in the form of a single-key change.</summary>
+    public WriteResult.Committed? Result { get; init; }
 
     /// <summary>
     /// Whether a getdel or a queue take has removed the value, in which case the key drops its history (rule R135).

@@ -88,11 +88,12 @@ public sealed record Entry(
 
     /// <summary>
     /// Whether the key's tombstone may have been erased between an earlier entry and this one (rule R119). The sign is
-    /// that <see cref="Since"/> has risen although the id list is not full, so this entry began from an absent key.
+    /// that <see cref="Since"/> has risen although this entry has dropped no id, so it began from an absent key. The
+    /// earlier entry may be a value that followed the tombstone without being chosen.
     /// </summary>
     public bool FollowsErased(Entry? earlier) =>
-        earlier is { IsBlank: false } && (earlier.IsTombstone || IsBlank) && earlier.Epoch == Epoch
-        && Since > earlier.Since && Applied.Count < Limits.AppliedChanges;
+        earlier is { IsBlank: false } && earlier.Epoch == Epoch && Since > earlier.Since
+        && (Applied.Count < Limits.AppliedChanges || (SinceTime == 0 && Applied.LatestTime != 0));
 
     public bool IsOverdue(long unixMilliseconds) =>
         !IsTombstone && ExpiresAt != 0 && ExpiresAt <= unixMilliseconds;

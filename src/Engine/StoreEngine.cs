@@ -150,8 +150,26 @@ public sealed class StoreEngine(
 
     /// <inheritdoc cref="IKeyValueStore.ClearAsync"/>
     public async ValueTask<Result<WriteResult>> ClearAsync(
-        Caller caller, long revisionFloor, CancellationToken cancellation) =>
-        AdmitClear(caller) is { } refusal ? refusal : await store.ClearAsync(revisionFloor, cancellation);
+        Caller caller, long revisionFloor, CancellationToken cancellation)
+    {
+        if (AdmitClear(caller) is { } refusal) return refusal;
+        if (caller.Command is not { } command) return await store.ClearAsync(revisionFloor, cancellation);
+
+        // All attempts clear the same epoch, so none deletes what was written after another (rules R24 and R183).
+        if (command.Version is { } claimed && revisionFloor == 0)
+            return await command.ClaimAsync(claimed) ?? await store.ClearEpochAsync(claimed, cancellation);
+        var current = await store.BeginClearAsync(cancellation);
+        if (current is not WriteResult.Committed { Revision: var epoch }) return current;
+        if (await command.ClaimAsync(epoch) is { } denied) return denied;
+
+        // A floor must be raised in the round that reads the epoch (rule R42).
+        return revisionFloor == 0
+            ? await store.ClearEpochAsync(epoch, cancellation)
+            : await store.ClearAsync(revisionFloor, cancellation);
+    }
+
+    /// <summary>Returns the receipt of a command, not read yet; null if the store keeps none.</summary>
+    public CommandReceipt? ReceiptOf(OperationId command) => store.Commands is { } all ? new(all, command) : null;
 
     /// <inheritdoc cref="INodeStore.BeginClearAsync"/>
     public async ValueTask<Result<WriteResult>> BeginClearAsync(Caller caller, CancellationToken cancellation) =>
@@ -294,7 +312,7 @@ public sealed class StoreEngine(
     private async ValueTask<Result<WriteResult>> FindEarlierAsync(
         Caller caller, Key key, Change retry, Refusal refusal, CancellationToken cancellation)
     {
-        var lookup = retry with { Condition = Condition.At(long.MaxValue) };
+        var lookup = retry with { Condition = Condition.At(long.MaxValue), KeepsReceipt = false };
         var found = await ApplyAsync(caller, key, lookup, cancellation);
         return found.Value is WriteResult.ConditionFailed ? refusal : found;
     }

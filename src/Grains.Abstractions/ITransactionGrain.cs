@@ -23,7 +23,11 @@ internal interface ITransactionGrain : IGrainWithIntegerKey
 internal sealed record TransactionCall(
     [property: Id(0)] TransactionStep[] If, [property: Id(1)] TransactionStep[] Then,
     [property: Id(2)] TransactionStep[] Else, [property: Id(3)] string? IdempotencyKey,
-    [property: Id(4)] TimeSpan Age = default);
+    [property: Id(4)] TimeSpan Age = default)
+{
+    /// <inheritdoc cref="KeyChange.KeepsReceipt"/>
+    [Id(5)] public bool KeepsReceipt { get; init; }
+}
 
 /// <summary>One comparison or operation of a transaction.</summary>
 /// <param name="Change">Null for a get. Its id is not used.</param>

@@ -61,6 +61,9 @@ public sealed class KeyChange
     /// </summary>
     [Id(13)] internal string? ConditionTag { get; init; }
 
+    /// <summary>Whether the answer is stored for ten minutes, because the caller may repeat the call.</summary>
+    [Id(14)] internal bool KeepsReceipt { get; init; }
+
     /// <summary>A copy of this change, marked as a retry.</summary>
     /// <param name="age">The time since the first attempt was sent.</param>
     public KeyChange Repeated(TimeSpan age) => new()
@@ -72,6 +75,7 @@ public sealed class KeyChange
         Condition = Condition,
         ConditionRevision = ConditionRevision,
         ConditionTag = ConditionTag,
+        KeepsReceipt = KeepsReceipt,
         Deadline = Deadline,
         ExpiresAt = ExpiresAt,
         Fingerprint = Fingerprint,
@@ -97,6 +101,7 @@ public sealed class KeyChange
         By = change.By,
         Ttl = change.Ttl,
         Age = change.Age,
+        KeepsReceipt = change.KeepsReceipt,
     };
 
     /// <summary>Validates a received change and converts it to the form that the store uses.</summary>
@@ -130,6 +135,7 @@ public sealed class KeyChange
         {
             Ttl = Ttl,
             Age = Age,
+            KeepsReceipt = KeepsReceipt && Fingerprint != 0,
         };
     }
 }

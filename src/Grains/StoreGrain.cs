@@ -69,7 +69,9 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
             [.. call.If.Select(test => new KeyCondition(KeyOf(test.Key), test.Change!.ToChange().Condition))],
             [.. call.Then.Select(OperationOf)], [.. call.Else.Select(OperationOf)])
         {
-            Idempotency = call.IdempotencyKey is { } text ? new(text, call.Age) : null,
+            Idempotency = call.IdempotencyKey is { } text
+                ? new(text, call.Age) { KeepsReceipt = call.KeepsReceipt }
+                : null,
         };
         cancellationToken.ThrowIfCancellationRequested();
         var outcome = await new AdmittedCalls(engine, Client).TransactAsync(request, cancellationToken);

@@ -227,7 +227,9 @@ internal sealed class LocalClient(
             [.. transaction.Then.Select(step => new KeyOperation(step.Key, step.Change))],
             [.. transaction.Else.Select(step => new KeyOperation(step.Key, step.Change))])
         {
-            Idempotency = transaction.IdempotencyKey is { } text ? new(text, age ?? default) : null,
+            Idempotency = transaction.IdempotencyKey is { } text
+                ? new(text, age ?? default) { KeepsReceipt = transaction.KeepsReceipt }
+                : null,
         };
         var outcome = await Calls.TransactAsync(request, stop);
         if (outcome.Refusal is Refusal.Overloaded refusal) return Overloaded<TransactionResult>(refusal);

@@ -133,7 +133,7 @@ internal sealed class ProviderStore : ILifecycleParticipant<ISiloLifecycle>, IDi
             // call, it needs the key too: arriving late under another id, it would overwrite a newer value.
             var mayArriveLate = _holdsState && options?.Condition.Kind != ConditionKind.Revision;
             if ((isLast || mayArriveLate) && options?.IdempotencyKey is null)
-                options = (options ?? new()) with { IdempotencyKey = NewId() };
+                options = (options ?? new()) with { IdempotencyKey = NewId(), NeedsNoReceipt = true };
             return value is null
                 ? _client.Value.TryDeleteAsync(key, options, cancellation)
                 : _client.Value.TrySetAsync(key, value, options, cancellation);

@@ -126,13 +126,13 @@ public sealed class BatchTests : ApiTest
     }
 
     [Fact]
-    public async Task Conditions_and_an_idempotency_key_in_the_headers_are_refused()
+    public async Task Conditions_in_the_headers_are_refused()
     {
         var increment = """{"operations":[{"op":"increment","key":"n"}]}""";
-        foreach (var header in new[] { ("Idempotency-Key", "x"), ("If-Match", "\"1\""), ("If-None-Match", "*") })
+        foreach (var header in new[] { ("If-Match", "\"1\""), ("If-None-Match", "*") })
         {
             var refused = await Node.SendAsync("POST", "/_/batch", Json(increment), header);
-            Assert.Contains("\"idempotencyKey\"", refused.IsProblem(400, "bad-request"));
+            Assert.Contains("\"ifMatch\"", refused.IsProblem(400, "bad-request"));
         }
         (await GetAsync("/n")).Is(404);
     }

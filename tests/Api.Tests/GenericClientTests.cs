@@ -43,6 +43,10 @@ public sealed class GenericClientTests : ApiTest
         {
             // So that there is something to read, to count and to delete.
             await node.SendAsync("PUT", "/users%2F7", Text("1"), token);
+            if (call is { Method: "DELETE", Path: "/_/history/policies" })
+                await node.SendAsync("PUT", $"{call.Target}&count=1", null, token);
+            if (call.Path == "/_/tokens") await node.SendAsync("DELETE", "/_/tokens?name=web", null, token);
+            if (call is { Method: "DELETE", Path: "/_/tokens" }) settings.Add(("web", Role.Read, []));
             var answer = await node.SendAsync(call.Method, call.Target, call.Body(), [.. call.Headers, token]);
             int[] ends = call.IsConditional ? [200, 201, 204, 304, 412] : [200, 201, 204];
             // OpenAPI cannot say that a change of nodes needs one of its parameters, or which exclude each other.

@@ -46,6 +46,16 @@ public sealed class NodeTests : ApiTest
     }
 
     [Fact]
+    public async Task A_change_of_nodes_that_saw_an_older_configuration_starts_nothing()
+    {
+        const string Remove = "/_/cluster?remove=A";
+        (await Node.SendAsync("POST", Remove, null, ("If-Match", "\"2\""))).IsProblem(412, "condition-failed");
+        (await Node.SendAsync("POST", Remove, null, ("If-Match", "*"))).IsProblem(400, "bad-request");
+        Assert.Empty(Control.Changes);
+        (await Node.SendAsync("POST", Remove, null, ("If-Match", "\"3\""))).Is(204);
+    }
+
+    [Fact]
     public async Task An_unclear_change_of_nodes_starts_nothing()
     {
         string[] queries =

@@ -85,9 +85,11 @@ public sealed class OpenApiTests : ApiTest
     [Theory]
     [InlineData("get", "raw", "consistency", "rev", "Accept", "If-Match", "If-None-Match")]
     [InlineData("head", "raw", "consistency", "rev", "Accept", "If-Match", "If-None-Match")]
-    [InlineData("put", "ttl", "If-Match", "If-None-Match", "Idempotency-Key", "Idempotency-Age")]
-    [InlineData("delete", "If-Match", "Idempotency-Key", "Idempotency-Age")]
-    [InlineData("post", "op", "by", "ttl", "If-Match", "If-None-Match", "Idempotency-Key", "Idempotency-Age")]
+    [InlineData("put", "ttl", "If-Match", "If-None-Match", "Idempotency-Key", "Idempotency-Age", "Idempotency-Receipt")]
+    [InlineData("delete", "If-Match", "Idempotency-Key", "Idempotency-Age", "Idempotency-Receipt")]
+    [InlineData(
+        "post", "op", "by", "ttl", "If-Match", "If-None-Match", "Idempotency-Key", "Idempotency-Age",
+        "Idempotency-Receipt")]
     public async Task An_operation_has_the_parameters_that_the_node_looks_at(
         string method, params string[] names)
     {
@@ -161,6 +163,7 @@ public sealed class OpenApiTests : ApiTest
         foreach (var target in reads) await GetAsync(target);
         await PostAsync("/_/cluster?replace=C");
         await PostAsync("/_/cluster");
+        await PostAsync("/_/cluster?replace=C", ("If-Match", "\"2\""));
         await PostAsync("/_/cluster?replace=C", ("Origin", "null"));
         await PostAsync("/_/verify?rate=1");
         await PostAsync("/_/verify?rate=0");

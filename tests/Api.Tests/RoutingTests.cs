@@ -103,7 +103,6 @@ public sealed class RoutingTests : ApiTest
     [Theory]
     [InlineData("If-Match", "*")]
     [InlineData("If-None-Match", "*")]
-    [InlineData("Idempotency-Key", "x")]
     public async Task Clear_refuses_conditions_that_it_cannot_honor(string header, string value) =>
         (await Node.SendAsync("POST", "/clear", null, (header, value))).IsProblem(400, "bad-request");
 

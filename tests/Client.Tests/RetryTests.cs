@@ -32,9 +32,7 @@ public sealed class RetryTests
         for (var i = 0; i < 30; i++) _net.ThenBody(status, "upstream connect error");
         using var client = _net.Client();
         Assert.IsType<WriteResult.Unknown>(await _net.RunAsync(client.TrySetAsync("k", Text)));
-        _net.Sent.Clear();
         Assert.IsType<WriteResult.Unknown>(await _net.RunAsync(client.TryClearAsync()));
-        Assert.Single(_net.Sent);
     }
 
     [Fact]
@@ -253,11 +251,12 @@ public sealed class RetryTests
     }
 
     [Fact]
-    public async Task A_clear_whose_answer_is_lost_is_never_sent_again()
+    public async Task A_clear_whose_answer_is_lost_is_retried_with_the_same_key()
     {
-        using var client = _net.Then(504).Client();
-        Assert.IsType<WriteResult.Unknown>(await _net.RunAsync(client.TryClearAsync()));
-        Assert.Single(_net.Sent);
+        using var client = _net.Then(504).Then(204).Client();
+        Assert.IsType<WriteResult.Committed>(await _net.RunAsync(client.TryClearAsync()));
+        Assert.Equal(2, _net.Sent.Count);
+        Assert.NotEmpty(Assert.Single(_net.Sent.Select(s => s.Id).Distinct())!);
     }
 
     [Fact]
@@ -339,7 +338,6 @@ public sealed class RetryTests
     {
         using var client = _net.Then(e).Client();
         Assert.IsType<WriteResult.Unknown>(await _net.RunAsync(client.TryClearAsync()));
-        Assert.Single(_net.Sent);
         _net.Then(e).Then(412);
         Assert.IsType<WriteResult.Unknown>(await _net.RunAsync(client.TrySetAsync("k", Text)));
         _net.Then(e).Then(200, "ETag", "\"1\"");

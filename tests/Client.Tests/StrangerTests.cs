@@ -61,8 +61,7 @@ public sealed class StrangerTests
 
     [Theory, Trait("Tier", "2")]
     [MemberData(nameof(Answers))]
-    public async Task A_change_that_no_node_answered_is_unknown_and_a_clear_is_sent_once(
-        int status, string type, string body)
+    public async Task A_change_that_no_node_answered_is_unknown(int status, string type, string body)
     {
         await using var cluster = await KvCluster.StartAsync();
         cluster.A.Fault = Answer(status, type, body);
@@ -73,7 +72,6 @@ public sealed class StrangerTests
         Assert.Contains(status == 301 ? "redirects to https://example.com/k" : $"answered {status}", set.Reason);
         Assert.IsType<WriteResult.Unknown>(await client.TryDeleteAsync("k"));
         Assert.IsType<WriteResult.Unknown>(await client.TryClearAsync());
-        Assert.Single(cluster.A.Requests, request => request.Target == "/clear" && request.Method == "POST");
         Assert.IsType<ReadResult.Unavailable>(await client.TryGetAsync("k"));
         await Assert.ThrowsAsync<StoreUnavailableException>(() => client.GetStatusAsync());
         await Assert.ThrowsAsync<StoreUnavailableException>(() => client.ListAsync().ToListAsync().AsTask());
@@ -169,8 +167,9 @@ public sealed class StrangerTests
     {
         await using var cluster = await KvCluster.StartAsync(2);
         var target = $"http://{cluster.B.Address}/clear";
-        cluster.A.Fault = (context, _) =>
+        cluster.A.Fault = cluster.B.Fault = (context, next) =>
         {
+            if (context.Request.Method == "GET") return next();
             context.Response.Redirect(target);
             return Task.CompletedTask;
         };

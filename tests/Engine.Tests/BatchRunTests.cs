@@ -22,6 +22,22 @@ public sealed class BatchRunTests
         Assert.Equal(TimeSpan.FromSeconds(expected), store.LastChange!.RepeatAge);
     }
 
+    [Theory]
+    [InlineData(false, 192)]
+    [InlineData(true, 384)]
+    public async Task A_large_batch_takes_a_share_of_the_bulk_writes_unless_it_keeps_receipts(bool keeps, int left)
+    {
+        var gate = new TaskCompletionSource();
+        using var engine = TestEngine.Over(new ScriptedStore { Resumed = gate.Task }, new FakeTimeProvider());
+        var put = new Idempotency("id") { KeepsReceipt = keeps }
+            .Identify(Key.From("k"), Change.Set(default, Value.FromText("1")));
+        var running = new BatchRun(engine, new(Grant.Everything("the test"), FrontEndRules.Default), _ => 0)
+            .RunAsync([.. Enumerable.Range(0, 100).Select(i => new KeyOperation(Key.From($"{i}"), put))], default);
+        Assert.Equal(left, await engine.Admission.InBulkAsync(Task.FromResult));
+        gate.SetResult();
+        await running;
+    }
+
     [Fact]
     public async Task Large_batches_get_fewer_concurrent_writes_the_more_of_them_run()
     {

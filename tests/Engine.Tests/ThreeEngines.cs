@@ -12,29 +12,38 @@ public abstract class ThreeEngines : IAsyncLifetime
 
     private readonly TempFolder _folder = new();
     private readonly List<ReplicaHost> _hosts = [];
+    private readonly Dictionary<NodeId, NodeAddress> _addresses = Enumerable.Range(1, 3).ToDictionary(
+        number => new NodeId((byte)number), _ => new NodeAddress(FreePorts.NextAddress(), FreePorts.NextAddress()));
 
     protected StoreEngine[] Engines { get; private set; } = [];
 
-    public async Task InitializeAsync()
+    protected virtual bool HasTokens => false;
+
+    public virtual async Task InitializeAsync()
     {
-        var addresses = Enumerable.Range(1, 3).ToDictionary(
-            number => new NodeId((byte)number), _ => new NodeAddress(FreePorts.NextAddress(), FreePorts.NextAddress()));
-        foreach (var id in addresses.Keys)
+        foreach (var id in _addresses.Keys)
         {
             _hosts.Add(NodeEnvironment.NewReplica(
-                new(id, _folder[$"{id}"], addresses, Patient.Timing), RocksStore.Open(_folder[$"{id}"], id),
+                new(id, _folder[$"{id}"], _addresses, Patient.Timing), RocksStore.Open(_folder[$"{id}"], id),
                 NullLoggerFactory.Instance, TimeProvider.System, e => Environment.FailFast("A replica failed.", e)));
             await _hosts[^1].StartAsync();
         }
-        Engines = [.. _hosts.Select(host => NodeEnvironment.NewEngine(host, new()))];
+        Engines = [.. _hosts.Select(host => NodeEnvironment.NewEngine(host, new(), hasTokens: HasTokens))];
         await Poll.UntilAsync(
             "a cluster forms", () => _hosts.All(h => h.IsReady));
     }
 
     public async Task DisposeAsync()
     {
+        await StopAsync();
+        _folder.Dispose();
+    }
+
+    /// <summary>Stops all nodes. <see cref="InitializeAsync"/> starts them again on their disks.</summary>
+    protected virtual async Task StopAsync()
+    {
         foreach (var engine in Engines) engine.Dispose();
         await Task.WhenAll(_hosts.Select(host => host.DisposeAsync().AsTask()));
-        _folder.Dispose();
+        _hosts.Clear();
     }
 }

@@ -9,7 +9,7 @@ namespace OrleansKv.Api.Backups;
 /// Handles GET /_/backup and POST /_/restore. Entries travel as binary backup records, so that keys, bytes, media types
 /// and expiries arrive exactly as they are stored.
 /// </summary>
-internal sealed class BackupEndpoint(StoreEngine engine)
+internal sealed class BackupEndpoint(StoreEngine engine, Commands commands)
 {
     /// <summary>
     /// Handles GET /_/backup: sends a page of a snapshot or listing as backup records or, with ?floor, the store's
@@ -50,11 +50,17 @@ internal sealed class BackupEndpoint(StoreEngine engine)
             request.Context, limit, () => Problems.TooLong("batch", $"{limit:N0} bytes"));
         if (body.Problem is { } noBody) return noBody;
         Parsed<List<BackupItem.Entry>> entries;
-        using (body.Value) entries = EntriesOf(body.Value!.Bytes);
+        string hash;
+        using (body.Value) (entries, hash) = (EntriesOf(body.Value!.Bytes), Commands.HashOf(body.Value.Bytes));
         if (entries.Problem is { } damaged) return damaged;
         if (entries.Value!.Any(entry => entry.Key.IsOfApplication))
             return Problems.BadRequest("Send an application's keys to /_/apps/{name}/_/restore, without the prefix.");
-        var run = await new RestoreRun(engine, request.Caller, new(id)).RunAsync(entries.Value!, request.Aborted);
+        return await commands.RunAsync(request, hash, attempt => CreateAsync(attempt, id, entries.Value!));
+    }
+
+    private async ValueTask<Problem?> CreateAsync(ApiRequest request, string id, List<BackupItem.Entry> entries)
+    {
+        var run = await new RestoreRun(engine, request.Caller, new(id)).RunAsync(entries, request.Aborted);
         if (run.Refusal is { } refusal)
             return refusal is Refusal.NotAKey ? Problems.BadRequest(refusal.Message) : Problems.Of(refusal);
         if (run.Value.Failure is { } failure) return ResultMap.ProblemOf(failure);

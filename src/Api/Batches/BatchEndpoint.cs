@@ -5,16 +5,20 @@ internal sealed class BatchEndpoint(StoreEngine engine)
 {
     public async ValueTask<Problem?> AnswerAsync(ApiRequest request)
     {
-        if (Preconditions.AreForOneKey(request.Headers))
+        if (Preconditions.AreGiven(request.Headers))
             return Problems.BadRequest(
-                "A batch takes neither a condition nor an Idempotency-Key in its headers: give each operation its own "
-                + "\"ifMatch\", \"ifNoneMatch\" and \"idempotencyKey\".");
+                "A batch takes no condition in its headers: give each operation its own \"ifMatch\" or "
+                + "\"ifNoneMatch\".");
         if (Safeguards.ProblemOf(request.Query, null) is { } dropped) return dropped;
         var age = IdempotencyHeaders.AgeOf(request.Headers[IdempotencyHeaders.AgeHeader]);
-        if (age.Problem is { } noAge) return noAge;
+        var keepsReceipts = IdempotencyHeaders.KeepsReceipt(request.Headers);
+        var whole = IdempotencyHeaders.Of(request.Headers, request.Query);
+        if ((age.Problem ?? keepsReceipts.Problem ?? whole.Problem) is { } noId) return noId;
         var items = await BatchBody.OfBatch.ReadAsync<Parsed<BatchItem>[]>(
             request.Context, engine.Options,
-            (body, lists) => Parse(body, lists[0], request.CallerForParsing, request.AgeNow(age.Value, engine.Time)));
+            (body, lists) => Parse(
+                body, lists[0], request.CallerForParsing,
+                new(whole.Value?.Text, keepsReceipts.Value, request.AgeNow(age.Value, engine.Time))));
         if (items.Problem is { } problem) return problem;
         KeyOperation[] valid = [.. from item in items.Value! where item.Problem is null select item.Value!.Operation];
         var results = await new BatchRun(engine, request.Caller, JsonBody.BytesOf).RunAsync(valid, request.Aborted);
@@ -22,10 +26,14 @@ internal sealed class BatchEndpoint(StoreEngine engine)
         return null;
     }
 
-    private Parsed<BatchItem>[] Parse(ReadOnlySpan<byte> body, List<Range> parts, Caller caller, TimeSpan age)
+    private Parsed<BatchItem>[] Parse(ReadOnlySpan<byte> body, List<Range> parts, Caller caller, ItemRetries ofBatch)
     {
+        // A batch may change one key twice, so each position gets its own id. Hashing keeps the text short enough.
+        var stem = ofBatch.DefaultKey is { } given ? $"{IdempotencyKeys.ToOperationId(default, given)}" : null;
         var items = new Parsed<BatchItem>[parts.Count];
-        for (var i = 0; i < items.Length; i++) items[i] = BatchItem.Parse(body[parts[i]], engine, caller, age);
+        for (var i = 0; i < items.Length; i++)
+            items[i] = BatchItem.Parse(
+                body[parts[i]], engine, caller, stem is null ? ofBatch : ofBatch with { DefaultKey = $"{stem}/{i}" });
         return items;
     }
 }

@@ -13,10 +13,9 @@ internal sealed record BatchItem(KeyOperation Operation, Condition Given = defau
         new(OperationTable.All.ToDictionary(row => row.Name, MembersOf)) { [Get] = ["op", "key"] };
 
     /// <summary>Parses and validates one operation.</summary>
-    /// <param name="age">
-    /// The time since the batch was first sent, which applies to each change with an idempotency key.
-    /// </param>
-    public static Parsed<BatchItem> Parse(ReadOnlySpan<byte> json, StoreEngine engine, Caller caller, TimeSpan age)
+    /// <param name="retries">What the batch's headers say about the retries of this operation.</param>
+    public static Parsed<BatchItem> Parse(
+        ReadOnlySpan<byte> json, StoreEngine engine, Caller caller, ItemRetries retries = default)
     {
         var parsed = Members.Parse(json);
         if (parsed.Problem is { } noObject) return noObject;
@@ -40,7 +39,7 @@ internal sealed record BatchItem(KeyOperation Operation, Condition Given = defau
         if (change.Problem is { } noChange) return noChange;
         var retry = members.Text("idempotencyKey");
         if (retry.Problem is { } noText) return noText;
-        var id = IdempotencyHeaders.Of(retry.Value, age);
+        var id = IdempotencyHeaders.Of(retry.Value ?? retries.DefaultKey, retries.KeepsReceipt, retries.Age);
         if (id.Problem is { } noId) return noId;
         return new BatchItem(new(key.Value, id.Value?.Identify(key.Value, change.Value!) ?? change.Value), given.Value);
     }
@@ -81,3 +80,8 @@ internal sealed record BatchItem(KeyOperation Operation, Condition Given = defau
         string Named() => ("aeiou".Contains(operation.Name[0]) ? "An " : "A ") + operation.Name;
     }
 }
+
+/// <summary>What the headers of a batch say about the retries of one of its changes.</summary>
+/// <param name="DefaultKey">The idempotency key of a change that names none; null if the batch has none either.</param>
+/// <param name="Age">The time since the batch was first sent.</param>
+internal readonly record struct ItemRetries(string? DefaultKey, bool KeepsReceipt, TimeSpan Age);

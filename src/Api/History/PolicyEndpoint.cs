@@ -52,7 +52,7 @@ internal sealed class PolicyEndpoint(StoreEngine engine)
     }
 
     private static Problem? Answer(ApiRequest request, Result<WriteResult> result) =>
-        result.Value is WriteResult.Unknown(var reason)
+        result.Value is WriteResult.Unknown(var reason) { IsForgotten: false }
             ? ResultMap.UnknownOutcome($"The policy may have been changed: {reason.TrimEnd('.')}.")
             : ResultMap.Answer(request.Context, result, StatusCodes.Status204NoContent);
 

@@ -66,6 +66,9 @@ internal sealed record Route(
     /// </summary>
     public bool ComesInRuns { get; init; }
 
+    /// <summary>Whether the route's command must work while no majority can store its receipt.</summary>
+    public bool WorksWithoutMajority { get; init; }
+
     /// <summary>Whether the route's "prefix" parameter is a <see cref="PrefixPattern"/>.</summary>
     public bool TakesPattern { get; init; }
 

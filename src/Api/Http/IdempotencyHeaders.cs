@@ -10,6 +10,7 @@ internal static class IdempotencyHeaders
     public const string Header = "Idempotency-Key";
     public const string AgeHeader = "Idempotency-Age";
     public const string ReceivedHeader = "Idempotency-Received";
+    public const string ReceiptHeader = "Idempotency-Receipt";
 
     /// <summary>Reads a request's idempotency key and retry headers.</summary>
     /// <returns>Null if neither a header nor the query has an idempotency key.</returns>
@@ -17,12 +18,25 @@ internal static class IdempotencyHeaders
     {
         var (parameter, age, received) =
             (query.Find("idempotencyKey"), AgeOf(headers[AgeHeader]), ReceivedOf(headers[ReceivedHeader]));
-        if ((parameter.Problem ?? age.Problem ?? received.Problem) is { } problem) return problem;
+        var keepsReceipt = KeepsReceipt(headers);
+        if ((parameter.Problem ?? age.Problem ?? received.Problem ?? keepsReceipt.Problem) is { } problem)
+            return problem;
         var header = headers[Header];
         if (header.Count > 1 || (header is [var sent] && parameter.Value is { } other && other != sent))
             return Malformed();
-        return Of(parameter.Value ?? (string?)header, age.Value, received.Value);
+        return Of(parameter.Value ?? (string?)header, keepsReceipt.Value, age.Value, received.Value);
     }
+
+    /// <summary>
+    /// Parses Idempotency-Receipt. A client that sends the age with every retry may decline the receipt, which costs a
+    /// transaction (rule R180).
+    /// </summary>
+    public static Parsed<bool> KeepsReceipt(IHeaderDictionary headers) => headers[ReceiptHeader] switch
+    {
+        [] => true,
+        ["none"] => false,
+        _ => Problems.BadRequest($"The {ReceiptHeader} must be 'none', given once, or be left out."),
+    };
 
     /// <summary>
     /// Sets Idempotency-Received on the response to a first attempt whose outcome is unknown. The client sends it back
@@ -34,9 +48,9 @@ internal static class IdempotencyHeaders
 
     /// <summary>Validates an idempotency key.</summary>
     /// <param name="text">The key; null if the client sent none.</param>
-    public static Parsed<Idempotency?> Of(string? text, TimeSpan age = default, UnixTime received = default) =>
+    public static Parsed<Idempotency?> Of(string? text, bool keepsReceipt, TimeSpan age, UnixTime received = default) =>
         text is null ? (Idempotency?)null
-        : IdempotencyKeys.IsValid(text) ? new Idempotency(text, age, received)
+        : IdempotencyKeys.IsValid(text) ? new Idempotency(text, age, received) { KeepsReceipt = keepsReceipt }
         : Malformed();
 
     /// <summary>

@@ -60,12 +60,8 @@ internal static class Preconditions
             : "If-Match must be * or one strong ETag of this store, such as \"7\"" + Condition.TagForms);
     }
 
-    /// <summary>
-    /// Whether the request has a header that is meant for a single-key write: If-Match, If-None-Match or
-    /// Idempotency-Key.
-    /// </summary>
-    public static bool AreForOneKey(IHeaderDictionary headers) =>
-        headers.IfMatch.Count + headers.IfNoneMatch.Count + headers[IdempotencyHeaders.Header].Count != 0;
+    /// <summary>Whether the request has If-Match or If-None-Match.</summary>
+    public static bool AreGiven(IHeaderDictionary headers) => headers.IfMatch.Count + headers.IfNoneMatch.Count != 0;
 
     /// <summary>Whether If-Match allows this revision; weak tags never match.</summary>
     public static bool IsWanted(StringValues ifMatch, long revision) =>

@@ -23,7 +23,8 @@ internal static class ResultMap
     /// <summary>Answers a change whose success has no body, and which is harmless to repeat.</summary>
     public static Problem? Answer(HttpContext context, Result<WriteResult> written, int status)
     {
-        if (written.Value is WriteResult.Unknown(var reason)) return UnknownOutcome(reason);
+        if (written.Value is WriteResult.Unknown(var reason) { IsForgotten: var isFinal })
+            return isFinal ? Overtaken(reason) : UnknownOutcome(reason);
         var problem = written.Refusal is { } refusal ? Problems.Of(refusal) : ProblemOf(written.Value);
         if (problem is null) context.Response.StatusCode = status;
         return problem;
@@ -48,6 +49,12 @@ internal static class ResultMap
     /// <summary>Reports the unknown outcome of a request that needs no idempotency key to be retried.</summary>
     public static Problem UnknownOutcome(string why) =>
         ProblemOf(new WriteResult.Unknown(""))! with { Detail = $"{why} It is safe to send the request again." };
+
+    /// <summary>Reports the unknown outcome of a command that must not be sent again unchecked.</summary>
+    private static Problem Overtaken(string why) => ProblemOf(OutcomeTable.Forgotten)! with
+    {
+        Detail = $"{why} Check the current state. To apply the command anyway, use a new Idempotency-Key.",
+    };
 
     public static int StatusOf(OperationInfo operation, WriteResult.Committed committed) =>
         operation.Returns == Returns.Nothing ? StatusCodes.Status204NoContent

@@ -55,14 +55,13 @@ internal sealed class WriteEndpoint(StoreEngine engine)
     {
         var (context, query) = (request.Context, request.Query);
         const string Whole = "POST /clear deletes every key: it takes no query other than ?floor=, and no body.";
-        if (Preconditions.AreForOneKey(context.Request.Headers))
-            return Problems.BadRequest("POST /clear takes neither a condition nor an Idempotency-Key.");
+        if (Preconditions.AreGiven(request.Headers)) return Problems.BadRequest("POST /clear takes no condition.");
         if (!query.HasOnly(Floor)) return Problems.BadRequest(Whole);
         var floor = FloorOf(query, Floor);
         if (floor.Problem is { } noFloor) return noFloor;
         if (await RequestBody.UnwantedAsync(context, Whole) is { } unwanted) return unwanted;
         var cleared = await engine.ClearAsync(request.Caller, floor.Value, request.Aborted);
-        if (cleared.Value is WriteResult.Unknown unknown)
+        if (cleared.Value is WriteResult.Unknown { IsForgotten: false } unknown)
             return ResultMap.ProblemOf(unknown)! with { Detail = unknown.Reason + OutcomeTable.ClearAdvice };
         return ResultMap.Answer(context, cleared, StatusCodes.Status204NoContent);
     }

@@ -7,7 +7,7 @@ namespace OrleansKv.Api.Security;
 /// Lists, creates and revokes access tokens at /_/tokens. The creator sends only the token's hash, so the secret stays
 /// on its machine.
 /// </summary>
-internal sealed class TokenEndpoint(StoreEngine engine)
+internal sealed class TokenEndpoint(StoreEngine engine, Commands commands)
 {
     private const int LongestBody = 64 * 1024;
 
@@ -27,9 +27,11 @@ internal sealed class TokenEndpoint(StoreEngine engine)
     public async ValueTask<Problem?> CreateAsync(ApiRequest request)
     {
         var wanted = NoTokens ?? await ReadAsync(request.Context);
-        return wanted.Problem ?? ResultMap.Answer(
-            request.Context, await engine.Access.CreateAsync(request.Caller, wanted.Value!, request.Aborted),
-            StatusCodes.Status201Created);
+        if (wanted.Problem is { } problem) return problem;
+        var body = Commands.HashOf(JsonSerializer.SerializeToUtf8Bytes(wanted.Value!, TokenJson.Default.TokenRequest));
+        return await commands.RunAsync(request, body, async attempt => ResultMap.Answer(
+            attempt.Context, await engine.Access.CreateAsync(attempt.Caller, wanted.Value!, attempt.Aborted),
+            StatusCodes.Status201Created));
     }
 
     public async ValueTask<Problem?> RevokeAsync(ApiRequest request)

@@ -49,7 +49,6 @@ internal sealed class Restore(
     private bool _reservesLocks;
     private long _skippedLocks;
     private long _transient;
-    private volatile bool _hasLostAnswer;
 
     /// <summary>The number of skipped keys for each application that already exists in the cluster.</summary>
     private readonly SortedDictionary<string, long> _leftAlone = new(StringComparer.Ordinal);
@@ -138,8 +137,6 @@ internal sealed class Restore(
         }
         if (refusal is not null) throw new CliException(ExitCode.ConditionFailed, refusal);
         Report(_done);
-        if (_hasLostAnswer)
-            LateAttempt.Warn(terminal, "undo a later delete, clear or change of a history policy", options.Json);
         return _leftAlone.Count == 0 && _done.ExistingInApplications == 0 ? ExitCode.Ok : ExitCode.ConditionFailed;
     }
 
@@ -243,7 +240,7 @@ internal sealed class Restore(
                 : saved.Application == options.Application;
             var policy = saved with { Application = Named ?? saved.Application };
             if (isWanted && !existing.Any(present => Covers(present, policy)))
-                _hasLostAnswer |= await calls.SetPolicyAsync(policy, cancellation);
+                await calls.SetPolicyAsync(policy, cancellation);
         }
 
         // A narrower policy would win over one that the cluster has, and could trim the histories of live keys. Those
@@ -377,7 +374,6 @@ internal sealed class Restore(
             Application = Named ?? part.Application,
         };
         var reply = await client.SendAsync(order, request, cancellation);
-        if (reply.Lost is not null) _hasLostAnswer = true;
         if (reply.Status == 413 && part.Wanted is [var only])
             throw CliException.Usage($"'{only.Key.Text}' cannot be restored. {reply}");
         if (reply.Status == 413 && part.Wanted.Count / 2 is > 0 and var half)

@@ -60,6 +60,8 @@ internal sealed class LinePuts(StoreClient client, Action<FailedLine> failed, St
         return new()
         {
             IdempotencyKey = Guid.NewGuid().ToString("N"),
+            // A line that finds its key leaves no id there, so a delayed attempt could recreate the key after a delete.
+            NeedsNoReceipt = line.Entry.Condition.Kind != ConditionKind.Absent,
             Condition = line.Entry.Condition,
             ExpiresAt = isNever ? null : line.Entry.ExpiresAt,
         };

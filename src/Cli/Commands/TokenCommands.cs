@@ -77,7 +77,7 @@ internal sealed class TokenCommands(Terminal terminal)
         return With(new("revoke", does) { name }, async (parsed, connection, json, cancellation) =>
         {
             var revoked = parsed.GetRequiredValue(name);
-            var request = new KvRequest(HttpMethod.Delete, $"{Target}?name={Uri.EscapeDataString(revoked)}");
+            var request = KvRequest.Command(HttpMethod.Delete, $"{Target}?name={Uri.EscapeDataString(revoked)}");
             await connection.Client.SendAndCheckAsync(connection.Servers, request, cancellation);
             if (!json) terminal.Out.WriteLine("revoked");
         });
@@ -106,8 +106,7 @@ internal sealed class TokenCommands(Terminal terminal)
         };
         try
         {
-            var reply = await connection.Client.SendAndCheckAsync(connection.Servers, request, cancellation);
-            if (reply.Lost is not null) LateAttempt.Warn(terminal, "undo a revocation of this token", json);
+            await connection.Client.SendAndCheckAsync(connection.Servers, request, cancellation);
         }
         catch (CliException e) when (e.Code == ExitCode.Unknown)
         {

@@ -110,7 +110,7 @@ internal sealed class NodeChangeRun(Terminal terminal, Connection connection, Ti
             await _cluster.PollLaterAsync(cancellation);
         }
         _isRequested = true;
-        var reply = await connection.Client.SendAsync(_cluster.Servers, change.Request, cancellation);
+        var reply = await RequestAsync(change, cancellation);
         if (reply.Succeeded) return;
         var failure = StoreClient.FailureOf(reply);
 
@@ -130,6 +130,23 @@ internal sealed class NodeChangeRun(Terminal terminal, Connection connection, Ti
         string? Starting() => _cluster.Newest is { Ready: true } && Waited() < StartTimeout
             ? started.FirstOrDefault(node => _cluster.Of(node) is null)
             : null;
+    }
+
+    /// <summary>
+    /// Requests the change on condition that the voters are still as last seen, so that the request cannot undo a
+    /// later change if it is delayed.
+    /// </summary>
+    private async Task<KvReply> RequestAsync(NodeChange change, CancellationToken cancellation)
+    {
+        while (true)
+        {
+            var seen = _cluster.Newest?.ConfigurationEpoch;
+            var request = change.Request with { IfMatch = seen is > 0 ? $"\"{seen}\"" : null };
+            var reply = await connection.Client.SendAsync(_cluster.Servers, request, cancellation);
+            if (reply.Status != 412) return reply;
+            await _cluster.PollLaterAsync(cancellation);
+            if (_cluster.Newest?.ConfigurationEpoch == seen) return reply;
+        }
     }
 
     /// <returns>A new node that a voter does not reach yet; null if there is none, or time is up.</returns>

@@ -56,7 +56,6 @@ internal sealed class HistoryCalls(StoreClient client, ServerChoice servers)
                     ? $"/_/histories?{(text == "" ? "all" : $"prefix={text}")}&cursor={cursor}"
                     : $"/_/history?name={text}";
                 var reply = await SendAsync(client, Change(HttpMethod.Delete, target), cancellation);
-                report.HasLostAnswer |= reply.Lost is not null;
                 using var step = JsonDocument.Parse(reply.Body);
                 report.Add(step.RootElement);
                 cursor = ValueJson.Text(step.RootElement, "cursor");
@@ -83,8 +82,7 @@ internal sealed class HistoryCalls(StoreClient client, ServerChoice servers)
     }
 
     /// <param name="policy">The policy. If it names no application, the client's is used.</param>
-    /// <returns>Whether an earlier attempt got no answer, and so may still arrive.</returns>
-    public Task<bool> SetPolicyAsync(HistoryPolicy policy, CancellationToken cancellation)
+    public Task SetPolicyAsync(HistoryPolicy policy, CancellationToken cancellation)
     {
         var prefix = PrefixPattern.Of(policy.Prefix); // the node drops one star
         var target = $"{Policies}?prefix={Uri.EscapeDataString(prefix)}&count={policy.Count}"
@@ -93,28 +91,23 @@ internal sealed class HistoryCalls(StoreClient client, ServerChoice servers)
         return ChangePolicyAsync(request, cancellation);
     }
 
-    /// <inheritdoc cref="SetPolicyAsync" path="/returns"/>
-    public Task<bool> EndPolicyAsync(string prefix, CancellationToken cancellation) =>
+    public Task EndPolicyAsync(string prefix, CancellationToken cancellation) =>
         ChangePolicyAsync(Change(HttpMethod.Delete, $"{Policies}?prefix={Uri.EscapeDataString(prefix)}"), cancellation);
 
-    /// <summary>
-    /// Creates a request that is retried without an idempotency key, because a repetition finds nothing to do. One that
-    /// arrives after other changes does, so callers warn of a <see cref="LateAttempt"/>.
-    /// </summary>
+    /// <summary>Creates a command that is retried until its deadline.</summary>
     private static KvRequest Change(HttpMethod method, string target) =>
-        new(method, target) { RepeatedAs = Repetition.AtRevision };
+        KvRequest.Command(method, target) with { RepeatedAs = Repetition.AtRevision };
 
-    private async Task<bool> ChangePolicyAsync(KvRequest request, CancellationToken cancellation)
+    private async Task ChangePolicyAsync(KvRequest request, CancellationToken cancellation)
     {
         using var patient = client.WithAttemptsOf(PolicyTimeout);
         try
         {
-            return (await SendAsync(patient, request, cancellation)).Lost is not null;
+            await SendAsync(patient, request, cancellation);
         }
         catch (CliException e) when (e.Code == ExitCode.Unknown && !client.HasTimeout)
         {
             if (!await TryFinishAsync(request, cancellation)) throw;
-            return true;
         }
     }
 

@@ -124,19 +124,16 @@ internal sealed class HistoryOperations(CommandContext context, ServerChoice ser
         var terminal = context.Terminal;
         if (loss is not null && terminal.Interactive && !await keep.Confirm!($"{loss} Continue?", cancellation))
             throw CliException.Usage("Nothing was changed.");
-        if (await _calls.SetPolicyAsync(keep.Policy, cancellation)) WarnOfLateAttempt();
+        await _calls.SetPolicyAsync(keep.Policy, cancellation);
         if (loss is not null && !terminal.Interactive) Print.Warning(terminal, loss, context.Json);
         Show(policy);
     }
 
     public async Task EndPolicyAsync(string prefix, CancellationToken cancellation)
     {
-        if (await _calls.EndPolicyAsync(prefix, cancellation)) WarnOfLateAttempt();
+        await _calls.EndPolicyAsync(prefix, cancellation);
         context.Out.WriteLine(context.Json ? """{"ended":true}""" : "ended");
     }
-
-    private void WarnOfLateAttempt() =>
-        LateAttempt.Warn(context.Terminal, "undo a later change of this policy", context.Json);
 
     private static string TimeOf(KeyRevision revision) => revision.Time is { } time ? TimeArguments.Text(time) : "-";
 

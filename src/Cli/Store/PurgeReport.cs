@@ -13,9 +13,6 @@ internal sealed class PurgeReport
     /// <summary>The number of keys whose earlier revisions were purged.</summary>
     public long Keys { get; private set; }
 
-    /// <summary>Whether a step was retried, so that its first attempt may still arrive.</summary>
-    public bool HasLostAnswer { get; set; }
-
     public void Add(JsonElement step)
     {
         Keys += step.GetProperty("purged").GetInt32();
@@ -37,8 +34,6 @@ internal sealed class PurgeReport
                 + "is up, has room on its disk, and has caught up.");
         if (_applications.Length > 0)
             Say($"Applications were not purged. Add --application for: {string.Join(", ", _applications)}.");
-        if (HasLostAnswer)
-            LateAttempt.Warn(context.Terminal, "purge the revisions that later writes replace", context.Json);
 
         void Say(string warning) => Print.Warning(context.Terminal, warning, context.Json);
     }

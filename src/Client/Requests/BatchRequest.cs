@@ -18,6 +18,7 @@ internal static class BatchRequest
             Body = Body(json => WriteList(json, "operations", operations, isBatch: true)),
             ContentType = Value.Json,
             Operations = operations.Count,
+            NeedsNoReceipt = !operations.Any(operation => operation.Change is { KeepsReceipt: true }),
             RepeatedAs = operations.Select(RepetitionOf).DefaultIfEmpty(Repetition.Read).Max(),
         };
 

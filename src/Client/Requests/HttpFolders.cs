@@ -27,11 +27,7 @@ internal sealed class HttpFolders(Func<KvRequest, CancellationToken, Task<RetryR
         KeyRange range, string? cursor, CancellationToken cancellation)
     {
         var keys = And("prefix", range.Prefix) + And("from", range.From) + And("to", range.To);
-        KvRequest request = new(HttpMethod.Post, $"/_/delete?cursor={cursor}{keys}")
-        {
-            // A step whose answer is lost may still arrive, and delete keys that are written after a retry succeeded.
-            RepeatedAs = Repetition.Never,
-        };
+        var request = KvRequest.Command(HttpMethod.Post, $"/_/delete?cursor={cursor}{keys}");
         if (await TrySendAsync(request, cancellation).ConfigureAwait(false) is not { } ended)
             return await base.DeleteAsync(range, cursor, cancellation).ConfigureAwait(false);
         if (ended is not RetryResult<KvReply>.Answered({ Succeeded: true } reply, _))

@@ -47,6 +47,7 @@ internal static class KeyRequests
             },
             IfNoneMatch = change.Condition.Kind == ConditionKind.Absent ? "*" : null,
             IdempotencyKey = prepared.ChooseIdempotencyKey(),
+            NeedsNoReceipt = !change.KeepsReceipt,
             RepeatedAs = Operation.OfChange(change.Condition),
             IsUrgent = UrgentKeys.IsUrgent(key.Text, creates: change.Condition.Kind == ConditionKind.Absent),
             IsForOneKey = true,
@@ -62,11 +63,8 @@ internal static class KeyRequests
         PathAndQuery = $"/_/push?prefix={Uri.EscapeDataString(put.Key.Text)}",
     };
 
-    /// <summary>
-    /// Builds the request that deletes all keys. It is not retried after a lost response, because a second clear would
-    /// delete what was written after the first.
-    /// </summary>
-    public static KvRequest Clear() => new(HttpMethod.Post, "/clear");
+    /// <summary>Builds the request that deletes all keys.</summary>
+    public static KvRequest Clear() => KvRequest.Command(HttpMethod.Post, "/clear");
 
     public static bool FitsHeader(string mediaType) =>
         mediaType.Length > 0 && !mediaType.AsSpan().ContainsAnyExceptInRange(' ', '~');

@@ -12,12 +12,16 @@ internal static class TransactionRequests
         Body = body,
         ContentType = Value.Json,
         IdempotencyKey = idempotencyKey,
+        NeedsNoReceipt = true,
         RepeatedAs = idempotencyKey is null ? Repetition.Read : Repetition.InWindow,
     };
 
     /// <exception cref="ArgumentException">A value of the type application/json is not JSON.</exception>
     public static KvRequest Request(PreparedTransaction transaction) =>
-        Request(BatchRequest.Body(json => Write(json, transaction)), transaction.IdempotencyKey);
+        Request(BatchRequest.Body(json => Write(json, transaction)), transaction.IdempotencyKey) with
+        {
+            NeedsNoReceipt = !transaction.KeepsReceipt,
+        };
 
     /// <exception cref="RequestRefusedException">The transaction was rejected.</exception>
     public static TransactionResult Read(PreparedTransaction transaction, RetryResult<KvReply> ended)

@@ -32,6 +32,12 @@ internal sealed record KvRequest(HttpMethod Method, string PathAndQuery)
     /// </summary>
     public string? IdempotencyKey { get; init; }
 
+    /// <summary>
+    /// Whether the node need not store a receipt, because the request's idempotency keys are used only by its own
+    /// retries, which state their age.
+    /// </summary>
+    public bool NeedsNoReceipt { get; init; }
+
     /// <summary>How long ago the first attempt was sent, if its answer was lost.</summary>
     public TimeSpan? Age { get; init; }
 
@@ -67,6 +73,13 @@ internal sealed record KvRequest(HttpMethod Method, string PathAndQuery)
         _ => Repetition.InWindow,
     };
 
+    /// <summary>
+    /// Creates an administrative command with a new idempotency key. The store then applies one attempt, and keeps a
+    /// delayed one from undoing a later change.
+    /// </summary>
+    public static KvRequest Command(HttpMethod method, string pathAndQuery) =>
+        new(method, pathAndQuery) { IdempotencyKey = default(PreparedOperation).ChooseIdempotencyKey() };
+
     /// <summary>Returns this request scoped to an application, or unchanged if it concerns the whole cluster.</summary>
     /// <param name="application">The client's application, if any. The request's own takes precedence.</param>
     public KvRequest ForApplication(string? application) =>
@@ -91,6 +104,7 @@ internal sealed record KvRequest(HttpMethod Method, string PathAndQuery)
         Add(message, "If-Match", IfMatch);
         Add(message, "If-None-Match", IfNoneMatch);
         Add(message, "Idempotency-Key", IdempotencyKey);
+        if (NeedsNoReceipt) Add(message, "Idempotency-Receipt", "none");
         if (Age is { } age) SetAge(message, age);
         Add(message, "Idempotency-Received", Received);
         Add(message, "Last-Event-ID", LastEventId);

@@ -35,6 +35,11 @@ public interface IHistoryStore
     /// Changes the history policies, and waits until the new ones are sure to apply to every later write.
     /// </summary>
     /// <param name="edit">May be called again with newer policies. Returns null if there would be too many.</param>
+    /// <param name="claim">
+    /// Called before each write that changes the policies, with the version that it replaces. A result ends the edit.
+    /// </param>
     /// <returns>Committed, also if nothing had to be changed; TooLong, NotApplied or Unknown.</returns>
-    Task<WriteResult> EditPoliciesAsync(Func<PolicyTable, PolicyTable?> edit, CancellationToken cancellationToken);
+    Task<WriteResult> EditPoliciesAsync(
+        Func<PolicyTable, PolicyTable?> edit, CancellationToken cancellationToken,
+        Func<long, Task<WriteResult?>>? claim = null);
 }

@@ -59,6 +59,12 @@ public sealed partial record Change
     /// </summary>
     public UnixTime FirstSentAfter { get; init; }
 
+    /// <summary>
+    /// Whether the result is also stored in a receipt key, so that a repeat is recognized whatever happens to the key
+    /// (rule R180). The receiving node sees to that, so the flag is not forwarded.
+    /// </summary>
+    internal bool KeepsReceipt { get; init; }
+
     /// <summary>The limits and hints that the engine adds to the client's request. Clients cannot set them.</summary>
     internal ChangeOptions Options { get; init; } = ChangeOptions.None;
 

@@ -17,7 +17,7 @@ internal static class OutcomeTable
     public const string RetryAdvice =
         " To find out, retry it with the same Idempotency-Key, or read the key with consistency=settled.";
 
-    /// <summary>What to do after a clear with an unknown outcome, which no idempotency key covers.</summary>
+    /// <summary>What to do after a clear with an unknown outcome.</summary>
     public const string ClearAdvice =
         " The clear takes effect within seconds once a majority is up, or never. Send it again to be certain.";
 

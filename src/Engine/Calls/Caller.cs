@@ -36,6 +36,9 @@ public sealed record Caller(Grant Grant, FrontEndRules Rules)
     /// </summary>
     public UnixTime Deadline { get; init; }
 
+    /// <summary>The receipt of the command that the call is an attempt of; null without an idempotency key.</summary>
+    public CommandReceipt? Command { get; init; }
+
     /// <summary>Whether the <see cref="AuditLog"/> has already recorded this request.</summary>
     internal bool IsAudited { get; init; }
 

@@ -12,6 +12,12 @@ namespace OrleansKv.Engine;
 public readonly record struct Idempotency(string Text, TimeSpan Age = default, UnixTime Received = default)
 {
     /// <summary>
+    /// Whether the answer is stored in a receipt key (rule R180), because a repeat may come without an age. A client
+    /// can save that cost if it uses the idempotency key for one call only, and sends the age with every retry.
+    /// </summary>
+    public bool KeepsReceipt { get; init; }
+
+    /// <summary>
     /// Returns the change with its retry data and an operation id derived from the idempotency key, so that every
     /// attempt has the same id at every node.
     /// </summary>
@@ -19,6 +25,7 @@ public readonly record struct Idempotency(string Text, TimeSpan Age = default, U
     {
         Id = IdempotencyKeys.ToOperationId(key, Text),
         Fingerprint = change.HashOfRequest(),
+        KeepsReceipt = KeepsReceipt,
         RepeatAge = Age,
         FirstSentAfter = Age == TimeSpan.Zero ? UnixTime.None : Received,
     };

@@ -19,13 +19,15 @@ public sealed class BatchRun(StoreEngine engine, Caller caller, Func<Value, long
     /// <summary>Runs the operations, and returns a result for each.</summary>
     /// <remarks>
     /// Only a large batch of plain writes gets extra concurrency. Other operations may return values, and the
-    /// concurrency is what bounds their memory.
+    /// concurrency is what bounds their memory. Writes that keep a receipt are transactions, and so many at a time
+    /// would overload the node's commit slots.
     /// </remarks>
     public async Task<OperationResult[]> RunAsync(IReadOnlyList<KeyOperation> operations,
         CancellationToken cancellation)
     {
         var isLarge = operations.Count > BatchSchedule.Concurrent;
-        var isBulk = isLarge && operations.All(operation => operation.Change is { Kind: ChangeKind.Write });
+        var isBulk = isLarge
+            && operations.All(operation => operation.Change is { Kind: ChangeKind.Write, KeepsReceipt: false });
         if (operations.Where(IsRetry).ToList() is { Count: > 1 } retries)
             await engine.Store.NoteRetriesAsync(retries.Select(retry => Prepared(retry.Change!)), cancellation);
         return await (isBulk ? engine.Admission.InBulkAsync(ScheduleAsync) : ScheduleAsync(BatchSchedule.Concurrent));

@@ -58,6 +58,9 @@ public static class Folders
     {
         private readonly long _began = engine.Time.GetTimestamp();
 
+        /// <summary>The revisions of the listed keys. Kept only for an attempt of a command.</summary>
+        private readonly Dictionary<string, long> _listed = [];
+
         protected override bool HasTime => engine.Time.GetElapsedTime(_began) < PageTime;
 
         protected override async Task<(FolderEntry[] Keys, string? Next)> ListAsync(
@@ -67,13 +70,39 @@ public static class Folders
             var listed = await engine.ListAsync(caller, query, cancellation);
             if (listed is not { Refusal: null, Value: (var keys, var next, null) })
                 throw new NoPageException(listed.Refusal ?? new Refusal.Unavailable(listed.Value.Error!));
+            if (caller.Command is not null)
+                foreach (var (key, entry) in keys) _listed[key.Text] = entry.Revision;
             return ([.. keys.Select(key => FolderEntry.OfKey(key.Key.Text, sizes ? key.Entry.Value : null))], next);
         }
 
         protected override async Task<WriteResult[]> SendDeletesAsync(string[] keys, CancellationToken cancellation)
         {
-            var results = await new BatchRun(engine, caller, _ => 0) { Within = DeleteTime }.RunAsync(
-                [.. keys.Select(key => new KeyOperation(Key.Existing(key), Change.Delete(default)))], cancellation);
+            var results = await DeleteAsync(keys, atListed: caller.Command is not null, cancellation);
+
+            // A key that has changed since the listing must be deleted too, unless another attempt has been answered.
+            int[] changed =
+                [.. Enumerable.Range(0, keys.Length).Where(i => results[i] is WriteResult.ConditionFailed(> 0))];
+            if (changed is []) return results;
+            var again = await DeleteAsync([.. changed.Select(i => keys[i])], atListed: false, cancellation);
+            foreach (var (i, result) in changed.Zip(again)) results[i] = result;
+            return results;
+        }
+
+        /// <summary>
+        /// Deletes keys, unless another attempt of the command has been answered (rule R183). Its client may then have
+        /// written them again. If it does so after this check, the keys no longer have their listed revisions.
+        /// </summary>
+        private async Task<WriteResult[]> DeleteAsync(string[] keys, bool atListed, CancellationToken cancellation)
+        {
+            if (caller.Command is { } command && (!await command.RefreshAsync() || command.Answer is not null))
+                return Array.ConvertAll(keys, _ => CommandReceipt.Unreadable);
+            KeyOperation[] deletes =
+            [
+                .. keys.Select(key => new KeyOperation(
+                    Key.Existing(key), atListed ? Change.Delete(default, _listed[key]) : Change.Delete(default))),
+            ];
+            var run = new BatchRun(engine, caller, _ => 0) { Within = DeleteTime };
+            var results = await run.RunAsync(deletes, cancellation);
             return [.. results.Select(one => one.Written ?? new WriteResult.NotApplied(one.Refusal!.Message))];
         }
 

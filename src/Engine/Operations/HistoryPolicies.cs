@@ -38,7 +38,7 @@ public static class HistoryPolicies
         engine.Audit.Record(caller, "keep the history of" + keys + limits);
         var stored = policy with { Application = caller.Application };
         var result = await store.EditPoliciesAsync(
-            table => table.With(stored with { Since = engine.Time.GetUtcNow() }), cancellation);
+            table => table.With(stored with { Since = engine.Time.GetUtcNow() }), cancellation, ClaimOf(caller));
         return result is WriteResult.TooLong(var reason) ? new Refusal.Invalid(reason) : result;
     }
 
@@ -55,8 +55,8 @@ public static class HistoryPolicies
         if (RefusalOf(caller, prefix) is { } refusal) return refusal;
         if (engine.Store.Histories is not { } store) return Histories.NotKept;
         engine.Audit.Record(caller, "end the history of" + AuditLog.Describe(caller, "prefix", prefix));
-        var existed = false;
-        var result = await store.EditPoliciesAsync(Without, cancellation);
+        var existed = caller.Command?.Version is not null; // an earlier attempt has found the policy
+        var result = await store.EditPoliciesAsync(Without, cancellation, ClaimOf(caller));
         return result is WriteResult.Committed && !existed ? new WriteResult.ConditionFailed(null) : result;
 
         PolicyTable Without(PolicyTable table)
@@ -66,6 +66,9 @@ public static class HistoryPolicies
             return table.Without(policy);
         }
     }
+
+    private static Func<long, Task<WriteResult?>>? ClaimOf(Caller caller) =>
+        caller.Command is { } command ? command.ClaimAsync : null;
 
     private static bool Concerns(HistoryPolicy policy, Grant grant) =>
         grant.Allows(new(Role.Read, policy.Prefix, policy.Application)) || grant.Prefixes.Any(granted =>

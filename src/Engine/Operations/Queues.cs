@@ -111,7 +111,7 @@ public static class Queues
                 : new([.. keys.Select((_, i) => new KeyUpdate(i, null) { IsTaken = true })], ReceiptOf(listed)));
         })
         {
-            Identity = (idempotency with { Text = Receipts + hash }).IdentifyTransaction(1),
+            Identity = (idempotency with { Text = Receipts + hash, KeepsReceipt = false }).IdentifyTransaction(1),
             IsRuledOut = isUntouched => isUntouched(0),
         };
         var ended = await engine.TransactAsync(caller, plan, cancellation);

@@ -15,18 +15,53 @@ internal static class TransactionReceipt
     private const byte HasNumber = 8;
     private const byte HasValue = 16;
     private const byte ValueIsElsewhere = 32;
+    private const byte Found = 64;
+    private const byte Absent = 128;
+
+    /// <summary>A flag in the first byte, beside that of the branch: the transaction was rejected.</summary>
+    private const byte Rejected = 2;
+
+    /// <summary>
+    /// The most bytes of values that a receipt keeps for the gets of a transaction. A client can read larger ones
+    /// again, and storing them would make reads as costly as writes.
+    /// </summary>
+    private const int ReadBytes = 64 * 1024;
 
     /// <summary>A placeholder for a returned value that is stored in the receipt of another key.</summary>
     private static readonly Value Elsewhere = new(ReadOnlyMemory<byte>.Empty, Value.Binary);
 
-    /// <summary>Encodes an outcome as a receipt.</summary>
+    /// <summary>Encodes an outcome for a receipt key: also a rejection, and the results of small gets.</summary>
+    public static ReadOnlyMemory<byte> WriteWhole(TransactionOutcome outcome)
+    {
+        if (outcome.Result is WriteResult.Committed)
+        {
+            var read = outcome.Results.Sum(result => (result.Read as ReadResult.Found)?.Value.Bytes.Length ?? 0L);
+            return Write(outcome, _ => true, keepsReads: read <= ReadBytes);
+        }
+        var (failure, revision, reason) = OutcomeTable.Describe(outcome.Result);
+        var to = new ByteWriter(32);
+        to.Byte((byte)(Rejected | (outcome.Succeeded ? 1 : 0)));
+        to.Number(outcome.RefusedAt + 1 ?? 0);
+        to.Byte(failure.Wire);
+        to.Number(revision ?? 0);
+        to.Reason(reason);
+        return to.WrittenMemory;
+    }
+
+    /// <summary>Encodes the outcome of a committed transaction as a receipt.</summary>
     /// <param name="keepsValue">Tells, by an operation's index, whether to include the value that it returned.</param>
-    public static ReadOnlyMemory<byte> Write(TransactionOutcome outcome, Func<int, bool> keepsValue)
+    public static ReadOnlyMemory<byte> Write(
+        TransactionOutcome outcome, Func<int, bool> keepsValue, bool keepsReads = false)
     {
         var to = new ByteWriter(32);
         to.Flag(outcome.Succeeded);
         foreach (var (i, result) in outcome.Results.Index())
         {
+            if (keepsReads && result.Read is { } read)
+            {
+                Write(to, read);
+                continue;
+            }
             if (result.Written is not WriteResult.Committed change)
             {
                 to.Byte(result.Written is null ? Get : NothingDeleted);
@@ -74,19 +109,39 @@ internal static class TransactionReceipt
     public static TransactionOutcome Read(ReadOnlySpan<byte> receipt)
     {
         var from = new ByteReader(receipt);
-        var (succeeded, results) = (from.Flag(), new List<OperationResult>());
-        while (from.Remaining > 0)
-            results.Add(new(null, Written: from.Byte() switch
-            {
-                Get => null,
-                NothingDeleted => new WriteResult.ConditionFailed(null),
-                ValueIsElsewhere => new WriteResult.Committed(0, false) { Value = Elsewhere },
-                var flags => new WriteResult.Committed(
-                    from.Number(), (flags & Created) != 0, (flags & HasNumber) != 0 ? from.Signed() : null)
-                {
-                    Value = (flags & HasValue) != 0 ? from.Value() : null,
-                },
-            }));
+        var first = from.Byte();
+        var succeeded = (first & 1) != 0;
+        if ((first & Rejected) != 0)
+        {
+            var at = (int)from.Number() - 1;
+            var failure = OutcomeTable.FromWire(from.Byte())!.ToResult(from.Number(), from.Reason());
+            return new(failure, succeeded, []) { RefusedAt = at < 0 ? null : at, IsRetry = true };
+        }
+        var results = new List<OperationResult>();
+        while (from.Remaining > 0) results.Add(ReadOne(ref from));
         return new(new WriteResult.Committed(0, false), succeeded, results) { IsRetry = true };
     }
+
+    private static void Write(ByteWriter to, ReadResult read)
+    {
+        to.Byte(read is ReadResult.Found ? Found : Absent);
+        if (read is not ReadResult.Found found) return;
+        to.Value(found.Value);
+        to.Number(found.Revision);
+        to.Number(found.ExpiresAt?.ToUnixTimeMilliseconds() ?? 0);
+    }
+
+    private static OperationResult ReadOne(ref ByteReader from) => from.Byte() switch
+    {
+        Get => default,
+        Absent => new(null, Read: new ReadResult.Absent()),
+        Found => new(null, Read: new KeyState(from.Value(), from.Number(), new(from.Number()), default).Found),
+        NothingDeleted => new(null, Written: new WriteResult.ConditionFailed(null)),
+        ValueIsElsewhere => new(null, Written: new WriteResult.Committed(0, false) { Value = Elsewhere }),
+        var flags => new(null, Written: new WriteResult.Committed(
+            from.Number(), (flags & Created) != 0, (flags & HasNumber) != 0 ? from.Signed() : null)
+        {
+            Value = (flags & HasValue) != 0 ? from.Value() : null,
+        }),
+    };
 }

@@ -135,7 +135,7 @@ public static class Transactions
                 if (condition.CannotCompare(state.Value))
                 {
                     (Outcome, Refusal) = (new(NoInteger(key), false, []), null);
-                    return TransactionDecision.None;
+                    return WithAnswer(TransactionDecision.None, Outcome);
                 }
                 if (!(succeeded = condition.HoldsFor(state.Value, state.Revision))) break;
             }
@@ -146,15 +146,21 @@ public static class Transactions
                 if (result.Written is { } failure and not WriteResult.Committed && !IsNothingToDelete(change!, failure))
                 {
                     (Outcome, Refusal) = (new(failure, succeeded, []) { RefusedAt = results.Count }, null);
-                    return TransactionDecision.None;
+                    return WithAnswer(TransactionDecision.None, Outcome);
                 }
                 results.Add(result);
             }
             (Outcome, Refusal) = (new(new WriteResult.Committed(0, false), succeeded, results), NoRoom(results));
             return Refusal is not null ? TransactionDecision.None
                 : request.Idempotency is null ? new(keys.Updates)
-                : WithReceipts(keys.Updates, Outcome);
+                : WithAnswer(WithReceipts(keys.Updates, Outcome), Outcome);
         }
+
+        /// <summary>Adds the whole outcome to the decision, if the request has a receipt key (rule R180).</summary>
+        private TransactionDecision WithAnswer(TransactionDecision decision, TransactionOutcome outcome) =>
+            request.Idempotency is { KeepsReceipt: true }
+                ? decision with { Answer = TransactionReceipt.WriteWhole(outcome) }
+                : decision;
 
         /// <summary>
         /// Builds the decision with its receipts: the stored results that a retry will get. A returned value is stored
@@ -248,7 +254,7 @@ public sealed record TransactionOutcome(WriteResult Result, bool Succeeded, IRea
 
     /// <summary>
     /// Whether this is the stored result of an earlier request with the same idempotency key. If so, the results of its
-    /// gets are empty.
+    /// gets may be empty.
     /// </summary>
     public bool IsRetry { get; init; }
 }

@@ -69,6 +69,7 @@ public sealed class AccessControl(ISystemStore? store, TimeProvider time, AuditL
             caller, $"revoke the token {Uri.EscapeDataString(name)}",
             table => table.Tokens.Any(token => token.Name == name)
                 ? new TokenTable([.. table.Tokens.Where(token => token.Name != name)])
+                : caller.Command?.Version is not null ? table // an attempt of this command has found the token
                 : new Refusal.NoSuchToken(name),
             cancellation);
 
@@ -96,6 +97,9 @@ public sealed class AccessControl(ISystemStore? store, TimeProvider time, AuditL
             var changed = change(read.Value.Table);
             if (changed.Refusal is { } refusal) return refusal;
             if (changed.Value.ToValue() is not { } value) return new Refusal.TooManyTokens(TokenTable.MaxTokens);
+            if (caller.Command is { } command && !ReferenceEquals(changed.Value, read.Value.Table)
+                && await command.ClaimAsync(read.Value.Revision ?? 0) is { } denied)
+                return denied;
             var result = await store!.CompareAndSetAsync(
                 TokenTable.Name, value, read.Value.Revision, CancellationToken.None);
             _cache!.Forget();

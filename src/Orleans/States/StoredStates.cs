@@ -132,7 +132,9 @@ internal sealed class StoredStates(ProviderStore store, TimeSpan? timeToLive)
     /// <returns>Committed if the next revision is the fence.</returns>
     public static Task<WriteResult> FenceAsync(
         ProviderStore store, string key, long revision, CancellationToken stop) =>
-        store.TouchAsync(key, WriteOptions.IfRevision(revision) with { IdempotencyKey = $"fence {revision}" }, stop);
+        store.TouchAsync(
+            key, WriteOptions.IfRevision(revision) with { IdempotencyKey = $"fence {revision}", NeedsNoReceipt = true },
+            stop);
 
     /// <summary>
     /// Whether a state can be stored as JSON. It must be an object or array without surrounding whitespace, which every

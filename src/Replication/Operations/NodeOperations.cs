@@ -28,6 +28,8 @@ internal sealed class NodeOperations
         Reads = new(cluster, owners, proposers, keys, OwnerClient);
         SettledReads = new(cluster, OwnerClient, Reads);
         Transactions = new(cluster, replica, OwnerClient, keys, proposers, Dispatcher);
+        Receipts = new(cluster, Transactions, Dispatcher, OwnerClient);
+        Commands = new(cluster, Reads, Dispatcher);
         Lister = new(cluster, Reads.ReadListedAsync);
         Next = new(cluster, replica, Lister, Reads.ReadListedAsync);
         Histories = new(cluster, keys, OwnerClient, Reads, Lister.Scan, Clearing);
@@ -55,6 +57,10 @@ internal sealed class NodeOperations
     public SettledReads SettledReads { get; }
 
     public Coordinator Transactions { get; }
+
+    public Receipts Receipts { get; }
+
+    public CommandStore Commands { get; }
 
     public KeyLister Lister { get; }
 

@@ -39,6 +39,8 @@ public sealed class NodeStore : INodeStore
 
     public IRestoreStore? Restores { get; internal init; }
 
+    public ICommandStore Commands => _parts.Commands;
+
     /// <summary>The metrics of client operations. Set before the first operation; null: nothing is measured.</summary>
     internal OperationMetrics? Metrics { get; set; }
 
@@ -79,12 +81,17 @@ public sealed class NodeStore : INodeStore
             if (DeadlineBy(deadline) is not { } end) return result = Refusals.TooLate;
             if (_gate.MustFinishClear) change = change.After(await _gate.WaitForClearAsync(end));
             if (RefusalOfWrite(end) is { } refusal) return result = refusal;
+            if (change.KeepsReceipt)
+                return result = await _parts.Receipts.ChangeAsync(key, change, end).WaitAsync(cancellationToken);
 
             // A retry says how long ago its first attempt was sent. Turn that age into a time (FirstSentAfter) now,
             // before queues and forwarding make it stale. Batch.Decide needs the time to tell whether the key would
             // still remember that attempt (rule R60). RetryChecks has an example.
             if (change.RepeatAge != TimeSpan.Zero) change = (await _cluster.DateRetriesAsync([change], end))[0];
-            return result = await _parts.Dispatcher.RunAsync(key, change, end).WaitAsync(cancellationToken);
+            result = await _parts.Dispatcher.RunAsync(key, change, end).WaitAsync(cancellationToken);
+            if (result is WriteResult.Unknown { IsForgotten: true })
+                result = await _parts.Receipts.FindChangeAsync(key, change, end).WaitAsync(cancellationToken) ?? result;
+            return result;
         }
         finally
         {
@@ -113,8 +120,13 @@ public sealed class NodeStore : INodeStore
             {
                 if (_gate.MustFinishClear) plan = plan.After(await _gate.WaitForClearAsync(end));
                 if (RefusalOfWrite(end) is { } refusal) return result = refusal;
+                if (plan.Identity.KeepsReceipt)
+                    return result = await _parts.Receipts.TransactAsync(plan, end).WaitAsync(cancellationToken);
             }
-            return result = await _parts.Transactions.RunAsync(plan, end).WaitAsync(cancellationToken);
+            result = await _parts.Transactions.RunAsync(plan, end).WaitAsync(cancellationToken);
+            if (result is not WriteResult.Unknown { IsForgotten: true }) return result;
+            var finding = _parts.Receipts.FindAsync(plan.Keys, plan.Identity, end);
+            return result = await finding.WaitAsync(cancellationToken) ?? result;
         }
         finally
         {

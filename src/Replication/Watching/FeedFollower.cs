@@ -18,23 +18,29 @@ internal sealed class FeedFollower(WatchContext context, WatchCursor cursor)
     public const int SmallEntry = 16 * 1024;
 
     /// <summary>
-    /// How many of a replica's latest changes a new watch checks for undecided writes. That is more than are ever in
-    /// flight.
+    /// How many of a replica's latest changes a new watch takes to be in flight, and settles without further evidence.
     /// </summary>
     public const int Newest = 512;
 
     private int _readAhead = ReadAhead;
 
     /// <summary>
-    /// Waits until each of this replica's newest entries is chosen, or can no longer be. Otherwise a client that reads
+    /// Waits until each of this replica's entries is chosen, or can no longer be. Otherwise a client that reads
     /// after the Ready event could see a key's old entry, and never receive the new one. A snapshot, which lists the
     /// keys of any majority, could also miss a new key that only this replica has accepted so far.
     /// </summary>
-    public async Task SettleNewestAsync(CancellationToken cancellation)
+    public async Task SettleStoredAsync(CancellationToken cancellation)
     {
         var since = Math.Max(0, cursor.Position - Newest);
+        await foreach (var older in context.Undecided.UpToAsync(since, context.Feed, cursor.Interest, cancellation))
+            await SettleAsync(older, cancellation);
         var newest = await context.Feed.BetweenAsync(since, cursor.Position, cursor.Interest, cancellation);
-        foreach (var chunk in newest.Chunk(ReadAhead))
+        await SettleAsync(newest, cancellation);
+    }
+
+    private async Task SettleAsync(List<Changed> changes, CancellationToken cancellation)
+    {
+        foreach (var chunk in changes.Chunk(ReadAhead))
         {
             foreach (var (change, key) in chunk) context.Reads.Prefetch(key, change, -1);
             foreach (var (change, key) in chunk)

@@ -15,9 +15,11 @@ internal sealed record Interest(string Prefix, SkippedPuts Skipped)
 
     /// <summary>
     /// Whether a key is watched. System keys are hidden (rule R51), except from the application that they belong to.
+    /// Receipt keys are always hidden.
     /// </summary>
     public bool Covers(Key key) =>
-        key.Text.StartsWith(Prefix, StringComparison.Ordinal) && (IsOfApplication || !key.IsSystem);
+        key.Text.StartsWith(Prefix, StringComparison.Ordinal) && (IsOfApplication || !key.IsSystem)
+        && !ReceiptKeys.Contain(key);
 }
 
 /// <summary>The puts that do not wake a watch.</summary>

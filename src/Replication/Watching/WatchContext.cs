@@ -13,6 +13,8 @@ internal sealed record WatchContext(
 {
     public IAcceptorStore Store => Replica.Store;
 
+    public UndecidedChanges Undecided { get; } = new(Cluster);
+
     /// <summary>
     /// Limits how many snapshot pages are read concurrently. Each may hold a large entry until a peer confirms it.
     /// </summary>

@@ -27,7 +27,7 @@ internal sealed class WatchSnapshot(WatchContext context, WatchCursor cursor, Fe
     /// </summary>
     public async IAsyncEnumerable<WatchEvent> RunAsync([EnumeratorCancellation] CancellationToken cancellation)
     {
-        if (cursor.Token.After!.Length == 0) await feed.SettleNewestAsync(cancellation);
+        if (cursor.Token.After!.Length == 0) await feed.SettleStoredAsync(cancellation);
         var after = cursor.Token.After.Length == 0 ? null : cursor.Token.After;
         var rest = KeySelection.Of(new(cursor.Interest.Prefix, after, SnapshotPage));
         while (true)

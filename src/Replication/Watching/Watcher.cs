@@ -33,7 +33,7 @@ internal sealed class Watcher
         if (_isNew) await _peers.SkipToNewestAsync(cancellation);
         if (_isNew && _cursor.Token.After is null)
         {
-            await _feed.SettleNewestAsync(cancellation);
+            await _feed.SettleStoredAsync(cancellation);
             yield return _cursor.NewEvent(WatchKind.Ready);
         }
         while (true)

@@ -39,7 +39,8 @@ public sealed class ScriptedHistories : IHistoryStore
     public Task<PolicyTable?> ReadPoliciesAsync(CancellationToken cancellationToken) => AnswerAsync(() => _policies);
 
     public Task<WriteResult> EditPoliciesAsync(
-        Func<PolicyTable, PolicyTable?> edit, CancellationToken cancellationToken)
+        Func<PolicyTable, PolicyTable?> edit, CancellationToken cancellationToken,
+        Func<long, Task<WriteResult?>>? claim = null)
     {
         if (Failure is { } failure) throw failure;
         if (Edit is null) _policies = edit(_policies)!;

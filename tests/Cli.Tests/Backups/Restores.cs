@@ -295,7 +295,6 @@ public class Restores
         };
         var run = await cluster.RunAsync("restore", file);
         Assert.Contains($"Restored {Count:N0} of {Count:N0}", run.Error.ToString(), StringComparison.Ordinal);
-        Assert.Contains("If it arrives late", run.Error.ToString(), StringComparison.Ordinal);
         Assert.Single((await cluster.ListAsync()).DistinctBy(entry => entry.Entry.Revision));
     }
 

@@ -79,15 +79,6 @@ public class Retries
     }
 
     [Fact]
-    public async Task A_clear_whose_answer_is_lost_is_not_sent_again()
-    {
-        await using var cluster = await ApiCluster.StartAsync();
-        cluster.A.FailFirst(1, Abort);
-        Assert.Equal(5, await cluster.Terminal().RunAsync("clear", "--yes"));
-        Assert.Single(cluster.A.Requests);
-    }
-
-    [Fact]
     public async Task After_a_lost_answer_a_refused_item_of_a_batch_is_unknown()
     {
         await using var cluster = await ApiCluster.StartAsync();

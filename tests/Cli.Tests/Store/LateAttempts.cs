@@ -3,7 +3,7 @@ using OrleansKv.Cli.Tests.Support;
 
 namespace OrleansKv.Cli.Tests.Store;
 
-/// <summary>docs/retries.md, Late attempts of administrative commands.</summary>
+/// <summary>docs/retries.md, Administrative commands.</summary>
 public sealed class LateAttempts
 {
     [Theory]
@@ -11,22 +11,25 @@ public sealed class LateAttempts
     [InlineData("history keep k --count 1 --yes", 204, null)]
     [InlineData("history purge k", 200, """{"purged":1,"cursor":null}""")]
     [InlineData("token create web --role read", 201, null)]
-    public async Task A_command_warns_only_if_its_first_attempt_may_still_arrive(
-        string command, int status, string? body)
+    [InlineData("token revoke web", 204, null)]
+    [InlineData("clear --yes", 204, null)]
+    [InlineData("del --prefix a/ --yes", 200, """{"deleted":1,"cursor":null,"complete":true}""")]
+    public async Task A_command_is_retried_with_its_own_idempotency_key(string command, int status, string? body)
     {
-        foreach (var isLost in new[] { false, true })
+        var keys = new List<string?>();
+        await using var cluster = await ApiCluster.StartAsync();
+        cluster.Fault = async context =>
         {
-            await using var cluster = await ApiCluster.StartAsync();
-            cluster.Fault = async context =>
-            {
-                if (context.Request.Method == "GET") return false;
-                if (isLost && cluster.Changes == 1) context.Abort();
-                else await AnswerAsync(context.Response);
-                return true;
-            };
-            var terminal = await cluster.RunAsync(command.Split(' '));
-            Assert.Equal(isLost, $"{terminal.Error}".Contains("If it arrives late", StringComparison.Ordinal));
-        }
+            if (context.Request.Method == "GET") return false;
+            keys.Add(context.Request.Headers["Idempotency-Key"]);
+            if (keys.Count == 1) context.Abort();
+            else await AnswerAsync(context.Response);
+            return true;
+        };
+        for (var run = 0; run < 2; run++) await cluster.RunAsync(command.Split(' '));
+        Assert.Equal(3, keys.OfType<string>().Count());
+        Assert.Equal(keys[0], keys[1]);
+        Assert.NotEqual(keys[1], keys[2]);
 
         Task AnswerAsync(HttpResponse response)
         {

@@ -19,6 +19,8 @@ public sealed class GuardedStore(INodeStore inner) : INodeStore
 
     public IRestoreStore? Restores => inner.Restores;
 
+    public ICommandStore? Commands => inner.Commands;
+
     /// <summary>Runs once, between the arrival of the next change and its proposal.</summary>
     public Func<Task>? BeforeNextChange { get; set; }
 

@@ -131,7 +131,7 @@ public sealed class TransactionFrontEndTests(FrontEndNode node)
         var transaction = new Transaction { IdempotencyKey = name }.Then(new Increment("n", 5), new Get("n"));
         var (first, again) = (await client.TransactAsync(transaction), await client.TransactAsync(transaction));
         Assert.Equal((true, first.Results[0]), (again.Succeeded, again.Results[0]));
-        Assert.IsType<ReadResult.Unavailable>(((BatchResult.Read)again.Results[1]).Result);
+        Assert.Equal(first.Results[1], again.Results[1]);
         await Assert.ThrowsAsync<IdempotencyMismatchException>(
             () => client.TransactAsync(transaction.Then(new Get("m"))));
         Assert.Equal(5, await client.GetAsync<int>("n"));
@@ -141,6 +141,47 @@ public sealed class TransactionFrontEndTests(FrontEndNode node)
             new Transaction().If("n", Condition.Absent).Then(new Get("a"), new Get("b")).Else(new Get("n"), wrong));
         Assert.Equal((false, wrong), (refused.Succeeded, refused.Refused));
         Assert.IsType<WriteResult.NotANumber>(refused.Outcome);
+    }
+
+    /// <remarks>Rule R180. Without a receipt, a rejected request leaves no trace, and its repeat is applied.</remarks>
+    [Theory, MemberData(nameof(Clients))]
+    public async Task A_later_call_with_the_idempotency_key_gets_the_first_result_even_if_that_changed_nothing(
+        string name)
+    {
+        await ArrangeAsync(name, ("n", Seven));
+        var client = ClientOf(name);
+        var create = new Set("n", Word, WriteOptions.IfAbsent with { IdempotencyKey = $"alone at {name}" });
+        var inBatch = new Set("n", Word, WriteOptions.IfAbsent with { IdempotencyKey = $"batch at {name}" });
+        var guarded = new Transaction { IdempotencyKey = $"guarded at {name}" }
+            .If("n", Condition.Absent).Then(new Set("n", Word));
+        var first = await CallAllAsync();
+        await ArrangeAsync(name, ("n", null));
+        Assert.Equal(first, await CallAllAsync());
+        Assert.Null(await ValueAsync(name, "n"));
+
+        async Task<(WriteResult, BatchResult, bool)> CallAllAsync() => (
+            await client.TryChangeAsync(create), (await client.BatchAsync([inBatch]))[0],
+            (await client.TransactAsync(guarded)).Succeeded);
+    }
+
+    [Theory, MemberData(nameof(Clients))]
+    public async Task Only_a_key_that_the_caller_chose_costs_a_transaction_and_no_watch_sees_its_receipt(string name)
+    {
+        var client = ClientOf(name);
+        string[] keys = [$"own at {name}", $"chosen at {name}", $"last at {name}"];
+        await using var events = client.WatchAsync("").GetAsyncEnumerator();
+        Assert.True(await events.MoveNextAsync().AsTask().Soon());
+
+        // A transaction locks an absent key first, which takes a revision.
+        var own = (await client.TryIncrementAsync(keys[0], 1)).OrThrow("");
+        var chosen = (await client.TryIncrementAsync(keys[1], 1, new() { IdempotencyKey = "a" })).OrThrow("");
+        Assert.Equal(own.Revision + 1, chosen.Revision);
+
+        // The repeat waits for the release of the receipt, so an event for it would precede that of the last key.
+        Assert.Equal(chosen, await client.TryIncrementAsync(keys[1], 1, new() { IdempotencyKey = "a" }));
+        await client.SetAsync(keys[2], 1);
+        while (await events.MoveNextAsync().AsTask().Soon() && (events.Current as StoreEvent.Put)?.Key != keys[2])
+            Assert.DoesNotContain("_/receipts/", $"{events.Current}");
     }
 
     [Theory, MemberData(nameof(Clients))]

@@ -449,7 +449,20 @@ public sealed class ConsoleTests(CommandLine kv) : IClassFixture<CommandLine>
         await page.ClickAsync("[role=treeitem] .row", "b/40 keys");
         await page.ClickAsync("button", "Delete keys");
         await page.ClickAsync(".detail button", "Delete");
+        await page.RunAsync("""
+            const send = fetch;
+            window.fetch = async (path, options) => {
+              const response = await send(path, options);
+              if (options.method !== 'POST') return response;
+              window.fetch = send;
+              throw new TypeError('The response is lost.');
+            };
+            """);
         await page.ClickAsync("dialog button", "Delete");
+        await page.ClickAsync(".detail button", "Try again");
+        await page.ClickAsync("dialog button", "Delete");
+
+        // Only the receipt of the lost step still knows the count.
         await page.SeesAsync(".detail", "Deleted 40 keys.");
         Assert.Equal("t/a/", await kv.OkAsync("ls t/"));
         await page.ReplaceAsync("input[aria-label=Find]", "A/119");

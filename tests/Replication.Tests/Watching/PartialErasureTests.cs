@@ -50,6 +50,24 @@ public sealed class PartialErasureTests : IAsyncLifetime
         await AssertResyncAsync();
     }
 
+    /// <summary>A alone accepts a write that began from the absent key, and the blank is chosen instead.</summary>
+    [Theory]
+    [InlineData(true, 1), InlineData(false, Limits.AppliedChanges)]
+    public async Task So_does_one_that_writes_which_were_never_chosen_have_replaced(bool isAfterLostWrite, int changes)
+    {
+        var row = _cluster["A"].Replica.Store.Read(Deleted)!;
+        var ballot = row.Promised.Next();
+        if (isAfterLostWrite) await StoreAsync(new(ballot, ballot, After(row.Entry!, 1)), "A");
+        ballot = ballot.Next();
+        var absent = Entry.Unwritten(row.Entry!.Epoch, row.Entry.Revision);
+        await StoreAsync(new(ballot, ballot, After(absent, changes)), "A");
+        await StoreAsync(_blank, "A", "B", "C");
+        await AssertResyncAsync();
+
+        Entry After(Entry start, int puts) => Batch.Apply(start, Enumerable.Range(0, puts).Select(_ =>
+            new Proposal(Change.Set(_cluster["A"].Ids.Next(), Value.FromText("2")) with { SentBy = 1 }, 0))).Entry;
+    }
+
     private async Task AssertResyncAsync()
     {
         await using var again = await Follower.StartAsync(_cluster["A"], token: _token);

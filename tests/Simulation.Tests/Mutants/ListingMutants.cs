@@ -56,6 +56,12 @@ internal static class WatchMutants
             Check = typeof(Shells.RareScenarios).FullName!,
             Theme = "ABlankErasesADeletion",
         },
+        new("a new watch settles only the newest changes", 1, new Edit(
+            typeof(Replication.Watching.FeedFollower), "SettleStoredAsync", "UpToAsync(since,", "UpToAsync(0,"))
+        {
+            Check = typeof(Shells.RareScenarios).FullName!,
+            Theme = "AnOldAcceptIsChosenAfterAWatchBegins",
+        },
     ];
 
     private static IEnumerable<Mutant> Written =>

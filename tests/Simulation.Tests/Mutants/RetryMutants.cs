@@ -92,6 +92,16 @@ internal static class RetryMutants
             new(typeof(Replication.Replicas.FullDiskRules), "RefusedFrom", "row?.Entry?.Lock is not null ||", "")),
         Wrong("full disks refuse what was begun", "FullDisksFinishWhatWasBegun",
             new(typeof(Replication.Replicas.FullDiskRules), "RefusedFrom", "|| isBegun", "")),
+        Wrong("a change keeps no receipt", "AReceiptOutlivesTheIdsOfItsKey",
+            new(typeof(Replication.Operations.NodeStore), "ChangeAsync", "if (change.KeepsReceipt)", "if (start < 0)")),
+        Wrong("a rejection leaves no receipt", "ARejectionIsRepeated",
+            new(typeof(TransactionRules), "AnswerIn", "receipt.Find(RejectionId(request)) ??", "")),
+        Wrong("a missing receipt rules out a retry with an age", "BothKindsOfAttemptFindEachOther",
+            new(typeof(Receipts), "TransactAsync", "plan.Identity.RepeatAge == TimeSpan.Zero", "receipt > 0")),
+        Wrong("a delete on a full disk leaves no receipt", "AFullDiskTakesADeleteOnce",
+            new(typeof(Receipts), "DeleteOnFullDisksAsync", "result is not WriteResult.Committed", "key != default")),
+        Wrong("each attempt of a command claims the version that it sees", "ALateAttemptLeavesALaterPolicyAlone",
+            new(typeof(CommandReceipt), "ClaimAsync", "|| (!isAlone && Version != version)", "")),
     ];
 
     private static Mutant Wrong(string name, string scenario, Edit edit, params Edit[] more) =>

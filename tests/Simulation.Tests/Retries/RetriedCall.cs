@@ -16,8 +16,8 @@ internal sealed class RetriedCall
     public static readonly Key Counter = Key.From("k0");
     public static readonly Key Debit = Key.From("k1");
     public static readonly Key Queue = Key.From("jobs/");
+    public static readonly Caller Anyone = new(Grant.Everything("a client"), FrontEndRules.Default);
 
-    private static readonly Caller Anyone = new(Grant.Everything("a client"), FrontEndRules.Default);
     private static readonly ConditionalWeakTable<ReplicaHost, FrontEnd> FrontEnds = [];
 
     private readonly Send _send;
@@ -28,6 +28,9 @@ internal sealed class RetriedCall
 
     /// <summary>Its idempotency key.</summary>
     public string Name { get; }
+
+    /// <summary>Whether its attempts keep a receipt, as those with a plain Idempotency-Key do.</summary>
+    private bool KeepsReceipt { get; init; }
 
     public static bool IsDone(string answer) => answer.StartsWith("done", StringComparison.Ordinal);
 
@@ -62,14 +65,18 @@ internal sealed class RetriedCall
 
     public static string TextOf(Value? value) => value is null ? "" : Encoding.UTF8.GetString(value.Bytes.Span);
 
+    public static StoreEngine EngineOf(ReplicaHost host) => FrontEnds.GetValue(host, FrontEnd.Of).Engine;
+
+    public RetriedCall WithReceipt() => new(Name, _send) { KeepsReceipt = true };
+
     /// <param name="age">Milliseconds since the first attempt was sent; 0: this is the first.</param>
     /// <returns>"done" and what it has done, or one of the constants.</returns>
     public async Task<string> SendAsync(ReplicaHost host, long age, CancellationToken hangUp = default)
     {
         try
         {
-            return await _send(
-                FrontEnds.GetValue(host, FrontEnd.Of), new(Name, TimeSpan.FromMilliseconds(age)), hangUp);
+            var id = new Idempotency(Name, TimeSpan.FromMilliseconds(age)) { KeepsReceipt = KeepsReceipt };
+            return await _send(FrontEnds.GetValue(host, FrontEnd.Of), id, hangUp);
         }
         catch (OperationCanceledException) when (hangUp.IsCancellationRequested)
         {
@@ -77,7 +84,7 @@ internal sealed class RetriedCall
         }
     }
 
-    private static string TextOf(WriteResult? result) => result switch
+    public static string TextOf(WriteResult? result) => result switch
     {
         WriteResult.Committed done => $"done {done.Number}{TextOf(done.Value)} at {done.Revision}",
         WriteResult.Unknown { IsForgotten: var isForgotten } => isForgotten ? Forgotten : Unknown,

@@ -28,7 +28,7 @@ internal static class RetryScenarios
         ASharedKeyStaysAtItsOwner, ANodeReadsTheSegmentsThatItMissed, ManyRetriesShareSmallWrites,
         TheNotesOfLevel4AreKept, AKeptIdIsFoundWhateverItsAge, AnIdIsFoundAsSoonAsItIsDropped,
         APauseCountsInTheAgeOfARetry,
-    }.Concat(ClockStepScenarios.All).ToDictionary(scenario => scenario.Method.Name);
+    }.Concat(ClockStepScenarios.All).Concat(ReceiptScenarios.All).ToDictionary(scenario => scenario.Method.Name);
 
     private static RetriedCall[] Calls => [Increment("i"), Transfer("t"), Push("p"), Take("k")];
 
@@ -54,7 +54,7 @@ internal static class RetryScenarios
             : throw new Violation(null, $"{call.Name} ends as {answer}");
 
     /// <summary>More changes than an entry keeps ids, none of which looks at the retry log.</summary>
-    private static void DropIds(this TransactionScript s)
+    public static void DropIds(this TransactionScript s)
     {
         for (var i = 0; i <= Limits.AppliedChanges; i++) s.Transact(s.A, _ => Task.FromResult(new[] { i, i }))();
     }
@@ -74,14 +74,14 @@ internal static class RetryScenarios
 
     private static ShellNode Other(this TransactionScript s, ShellNode node) => node == s.A ? s.B : s.A;
 
-    private static void Fill(this TransactionScript s, params ShellNode[] nodes)
+    public static void Fill(this TransactionScript s, params ShellNode[] nodes)
     {
         foreach (var node in nodes) node.Disk.Content.Room = DiskRoom.Full;
         s.Pass(250);
     }
 
     /// <returns>Ends the clients, which call without a pause.</returns>
-    private static Action Load(ShellNode node, int clients, Func<ReplicaHost, Task> call)
+    public static Action Load(ShellNode node, int clients, Func<ReplicaHost, Task> call)
     {
         var isOver = false;
         for (var i = 0; i < clients; i++) node.Process!.Run(() => _ = RunAsync());
@@ -312,7 +312,7 @@ internal static class RetryScenarios
         Expect(Forgotten, s.Send(s.B, Increment("i"), age), "the retry");
     }
 
-    private static void LoseDroppedIds(this TransactionScript s)
+    public static void LoseDroppedIds(this TransactionScript s)
     {
         foreach (var node in s.World.Nodes.Where(node => node.Process is not null)) node.Crash();
         s.Start([.. s.World.Nodes]);

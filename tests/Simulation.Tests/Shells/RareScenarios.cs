@@ -1,5 +1,6 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Watching;
 using static OrleansKv.Simulation.Shells.TransactionScript;
 
 namespace OrleansKv.Simulation.Shells;
@@ -11,7 +12,7 @@ internal static class RareScenarios
     {
         ABlankErasesADeletion, ARetryIsSlow, CatchUpIsInterrupted, AFetchIsInterrupted, ARepairIsInterrupted,
         AClearIsMissed, AClearIsRepeated, ANewDiskIsSlowToReport, TheComparingNodeIsDamaged,
-        ACreateMeetsAnOverdueValue,
+        ACreateMeetsAnOverdueValue, AnOldAcceptIsChosenAfterAWatchBegins,
     }.ToDictionary(scenario => scenario.Method.Name);
 
     /// <returns>Null if the scenario ends as it must.</returns>
@@ -28,6 +29,32 @@ internal static class RareScenarios
         var deletion = s.B.Disk.Content.LastChange;
         s.Deliver(new Request.Accept(s.X, 1, new(999, s.C.Id, 1, 1), new(1, next, null, 0, next, [])), s.B);
         Expect(deletion, s.B.Disk.Content.ErasedUpTo, "the change up to which deletions are erased");
+    }
+
+    /// <summary>
+    /// Only A has an accept, far behind its newest changes. A paused process then delivers it to B, which gives A no
+    /// change to report (rule R184).
+    /// </summary>
+    private static void AnOldAcceptIsChosenAfterAWatchBegins(TransactionScript s)
+    {
+        s.World.Loses = request => request is PeerRequest.Changes; // no catch-up
+        s.Put(s.X, 1);
+        s.Pass(20);
+        var row = s.A.Disk.Content.Read(s.X)!;
+        var put = Batch.Apply(row.Entry!, [new(Change.Set(s.World.NewId(), Attempt.ValueOf(2)), 0)]).Entry;
+        var accept = new Request.Accept(s.X, 1, row.Accepted.Next(), put);
+        s.Deliver(accept, s.A);
+        var later = s.A.Disk.Content.LastChange + FeedFollower.Newest;
+        while (s.A.Disk.Content.LastChange <= later) s.Put(s.Y, 0);
+        s.Do(s.A, async host =>
+        {
+            var watch = (WatchOpening.Opened)await host.Watches.WatchAsync(new(s.X.Text), default);
+            return await watch.Events.FirstAsync();
+        });
+        s.Pass(20);
+        var whenReady = s.Do(s.B, host => host.Store.GetAsync(s.X, Consistency.Local, default).AsTask());
+        s.Deliver(accept, s.B, s.C);
+        Expect(TransactionHistory.TextOf((whenReady as ReadResult.Found)?.Value), s.Get(s.X), "the value");
     }
 
     /// <summary>Its age is three seconds too low, and no replica has its id any more (rule R60).</summary>

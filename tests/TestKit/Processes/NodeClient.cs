@@ -16,6 +16,9 @@ public sealed class NodeClient(
     string address, Surroundings around, TimeSpan? patience = null, SslClientAuthenticationOptions? tls = null)
     : IDisposable
 {
+    /// <summary>Like the product's clients, this one declines receipts, and its retries state their age.</summary>
+    private const string Receipt = "Idempotency-Receipt";
+
     private readonly HttpClient _http = new(new SocketsHttpHandler
     {
         ConnectTimeout = TimeSpan.FromSeconds(2),
@@ -73,20 +76,29 @@ public sealed class NodeClient(
     /// </summary>
     public Task<Answer> DeleteAsync(string key) => SendAsync(new(HttpMethod.Delete, key)
     {
-        Headers = { { "Idempotency-Key", $"{Guid.NewGuid():N}" } },
+        Headers = { { "Idempotency-Key", $"{Guid.NewGuid():N}" }, { Receipt, "none" } },
     });
 
     /// <param name="id">With the same id it is applied once, however often it is sent.</param>
     /// <param name="age">Seconds since it was first sent; null: it does not say.</param>
-    public Task<Answer> IncrementAsync(string key, Guid id, double? age = null) =>
-        SendAsync(new(HttpMethod.Post, $"/{key}?op=increment") { Headers = { { "Idempotency-Key", $"{id:N}" } } }, age);
+    public Task<Answer> IncrementAsync(string key, Guid id, double? age = null) => SendAsync(
+        new(HttpMethod.Post, $"/{key}?op=increment")
+        {
+            Headers = { { "Idempotency-Key", $"{id:N}" }, { Receipt, "none" } },
+        },
+        age);
 
     /// <param name="age">Seconds since it was first sent; null: it does not say.</param>
     public Task<Answer> BatchAsync(string json, double? age = null) => PostAsync("/_/batch", json, age);
 
     /// <inheritdoc cref="BatchAsync"/>
     public Task<Answer> PostAsync(string path, string json, double? age = null) => SendAsync(
-        new(HttpMethod.Post, path) { Content = new StringContent(json, null, "application/json") }, age);
+        new(HttpMethod.Post, path)
+        {
+            Content = new StringContent(json, null, "application/json"),
+            Headers = { { Receipt, "none" } },
+        },
+        age);
 
     /// <summary>Posts an empty body. Unlike a request without one, the framework's client never repeats it.</summary>
     public Task<Answer> PostOnceAsync(string path) =>

@@ -34,9 +34,12 @@ export async function send(method, path, { body, headers = {}, signal, seconds =
     check?.();
     const sent = authorization();
     const age = ageHeader(headers);
-    const response = await answer(method, path, { body, headers: { ...headers, ...age, ...sent }, signal, seconds });
+    const all = { ...headers, ...age, ...sent };
+    // Every retry states its age, so no receipt is needed. One would also replay a rejection that no longer applies.
+    if ('Idempotency-Key' in headers) all['Idempotency-Receipt'] = 'none';
+    const response = await answer(method, path, { body, headers: all, signal, seconds });
     if (!isRead(method) && isFromProxy(response))
-      throw unknownOutcome('A proxy answered instead of the node; you may have to sign in, in another tab.', headers);
+      throw unknownOutcome('A proxy answered instead of the node; you may have to sign in, in another tab.');
     if (response.ok) return response;
     const error = await explain(response);
     // After a rejected first attempt, the next one is a first attempt again.
@@ -86,7 +89,7 @@ async function answer(method, path, { body, headers, signal, seconds }) {
     if (signal?.aborted) throw error;
     const what = error.name === 'TimeoutError' ? `did not answer within ${seconds} s` : 'cannot be reached';
     if (isRead(method)) throw new RequestError(0, 'no-answer', `The node ${what}.`);
-    throw unknownOutcome(`The node ${what}.`, headers);
+    throw unknownOutcome(`The node ${what}.`);
   }
 }
 
@@ -96,11 +99,9 @@ const isRead = method => method === 'GET' || method === 'HEAD';
 const isFromProxy = response => response.type === 'opaqueredirect'
   || (response.ok && /^text\/html/i.test(response.headers.get('Content-Type') ?? ''));
 
-function unknownOutcome(reason, headers) {
-  const retry = 'Idempotency-Key' in headers
-    ? 'A retry does not apply it twice.'
-    : 'It may also take effect later, even after a retry.';
-  return new RequestError(0, 'outcome-unknown', `${reason} The change may have taken effect. ${retry}`);
+function unknownOutcome(reason) {
+  const advice = 'The change may have taken effect. A retry does not apply it twice.';
+  return new RequestError(0, 'outcome-unknown', `${reason} ${advice}`);
 }
 
 async function explain(response) {

@@ -1,6 +1,6 @@
 // The form that deletes a prefix or a range.
 
-import { application, send } from './api.js';
+import { application, newId, send } from './api.js';
 import { openDialog } from './dialog.js';
 import { el } from './dom.js';
 import { Refusal, run } from './message.js';
@@ -14,6 +14,7 @@ const FIELDS = [
 /** Leaving the form ends the delete after its current step. */
 export function showDeletion(place, prefix, changed, close) {
   const [progress, failures] = [el('p', { role: 'status' }), el('div')];
+  let unanswered = null;
   const start = el('span', {}, el('button', { type: 'submit', class: 'danger' }, 'Delete …'));
   const form = el('form', { class: 'editor', onsubmit: submit },
     el('h1', {}, 'Delete keys'),
@@ -43,11 +44,21 @@ export function showDeletion(place, prefix, changed, close) {
   async function remove(range) {
     let [deleted, cursor] = [0, ''];
     progress.textContent = 'Deleting …';
+    // Once a retry of the lost step is answered, its first attempt can no longer delete later writes.
+    if (JSON.stringify(unanswered?.range) === JSON.stringify(range)) deleted = (await sendStep(unanswered)).deleted;
     while (cursor !== null && form.isConnected) {
-      const step = await (await send('POST', `/_/delete?${new URLSearchParams({ ...range, cursor })}`)).json();
+      const step = await sendStep({ range, cursor, id: newId() });
       [deleted, cursor] = [deleted + step.deleted, step.cursor];
       progress.textContent = `Deleted ${keyCount(deleted)}${cursor ? ' so far' : ''}.`;
     }
+  }
+
+  async function sendStep(step) {
+    unanswered = step;
+    const query = new URLSearchParams({ ...step.range, cursor: step.cursor });
+    const response = await send('POST', `/_/delete?${query}`, { headers: { 'Idempotency-Key': step.id } });
+    unanswered = null;
+    return response.json();
   }
 }
 

@@ -1,6 +1,6 @@
 // Starts to fill the new, empty disk of a node that has no vote.
 
-import { isRejection, send } from './api.js';
+import { isRejection, newId, send } from './api.js';
 import { openDialog } from './dialog.js';
 import { el } from './dom.js';
 
@@ -16,13 +16,13 @@ export async function replaceDisk(name) {
     action: `Fill the disk of ${name}`,
     danger: true,
   });
-  if (isConfirmed) await start(name);
+  if (isConfirmed) await start(name, newId());
 }
 
 /** @param wasInDoubt whether an earlier attempt may have taken effect, which a rejected retry does not disprove. */
-async function start(name, wasInDoubt = false) {
+async function start(name, id, wasInDoubt = false) {
   try {
-    await send('POST', `/_/cluster?replace=${name}`);
+    await send('POST', `/_/cluster?replace=${name}`, { headers: { 'Idempotency-Key': id } });
   } catch (error) {
     const isInDoubt = wasInDoubt || !isRejection(error);
     const again = await openDialog({
@@ -31,6 +31,6 @@ async function start(name, wasInDoubt = false) {
       action: 'Try again',
       cancel: 'Close',
     });
-    if (again) await start(name, isInDoubt);
+    if (again) await start(name, id, isInDoubt);
   }
 }

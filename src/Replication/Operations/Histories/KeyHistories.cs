@@ -81,8 +81,9 @@ internal sealed class KeyHistories(
     }
 
     public Task<WriteResult> EditPoliciesAsync(
-        Func<PolicyTable, PolicyTable?> edit, CancellationToken cancellationToken) =>
-        new PolicyEdits(cluster, operations, new(cluster, operations, this)).RunAsync(edit, cancellationToken)
+        Func<PolicyTable, PolicyTable?> edit, CancellationToken cancellationToken,
+        Func<long, Task<WriteResult?>>? claim = null) =>
+        new PolicyEdits(cluster, operations, new(cluster, operations, this), claim).RunAsync(edit, cancellationToken)
             .WaitAsync(cancellationToken);
 
     /// <summary>

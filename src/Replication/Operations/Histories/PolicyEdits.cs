@@ -5,7 +5,9 @@ using OrleansKv.Replication.Operations.Proposing;
 namespace OrleansKv.Replication.Operations.Histories;
 
 /// <summary>Changes the history policies, and waits until no node can use older ones (rule R132).</summary>
-internal sealed class PolicyEdits(ClusterContext cluster, KeyOperations operations, HiddenRevisions hidden)
+/// <param name="claim">Decides whether this attempt of a command may replace a version (rule R183).</param>
+internal sealed class PolicyEdits(
+    ClusterContext cluster, KeyOperations operations, HiddenRevisions hidden, Func<long, Task<WriteResult?>>? claim)
 {
     /// <summary>How often the peers' policy versions are polled, in milliseconds.</summary>
     private const int Pause = 20;
@@ -44,6 +46,7 @@ internal sealed class PolicyEdits(ClusterContext cluster, KeyOperations operatio
         WriteResult? doubt = null;
         var deadline = cluster.Clock.Deadline;
         var firstDeadline = deadline;
+        long? claimed = null;
         var trimmed = 0L; // the last version whose hidden revisions were trimmed; version 0 has none
         while (!cluster.Clock.IsPast(deadline) && await cluster.ReadPoliciesAsync(deadline) is { } table)
         {
@@ -77,6 +80,13 @@ internal sealed class PolicyEdits(ClusterContext cluster, KeyOperations operatio
                 trimmed = table.Version;
                 deadline = cluster.Clock.Deadline;
                 continue;
+            }
+            if (!changesNothing && claim is not null)
+            {
+                // A write in doubt may have replaced the claimed version, so no later one may be claimed.
+                if (doubt is not null && table.Version != claimed) return doubt;
+                claimed = table.Version;
+                if (await claim(table.Version) is { } denied) return doubt ?? denied;
             }
             var unchanged = table.Version == 0 ? Condition.Absent : Condition.At(table.Version);
             var change = Change.Set(cluster.Ids.Next(), new(bytes, Value.Binary), unchanged);

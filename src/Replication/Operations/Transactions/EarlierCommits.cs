@@ -19,9 +19,12 @@ internal static class EarlierCommits
         Deadline deadline)
     {
         if (!plan.MayBeRetried) return (null, stamp);
+        if (plan.ReceiptIndex is { } at && TransactionRules.AnswerIn(entries[at], stamp.Change) is { } answer)
+            return (answer, stamp);
         if (await cluster.GetRetryLogAsync([], entries, deadline) is not { } log)
             return (cluster.Refusals.Unanswered, stamp);
         stamp = cluster.RetryLog.LookUp(log, stamp);
+        if (plan.IsOneChange) return (await FindChangeAsync(cluster, plan, stamp, entries, deadline), stamp);
         ChangeAttempt[] requests = [.. plan.Requests.Select(request => cluster.RetryLog.LookUp(log, new(request)))];
         TransactionRules.MarkLosses(requests, entries, states);
         var earlier = TransactionRules.Earlier(plan, stamp, entries);
@@ -37,5 +40,26 @@ internal static class EarlierCommits
         var isOpen = earlier is WriteResult.Unknown
             && recalled.Any(key => ReferenceEquals(key.Value, EarlierAttempts.Unanswered));
         return (isOpen ? EarlierAttempts.Unanswered : earlier, stamp);
+    }
+
+    /// <summary>
+    /// Looks for an earlier attempt of a single-key change whose receipt key has no answer. That attempt may have been
+    /// applied without a receipt, so the key itself is searched (rule R181).
+    /// </summary>
+    private static async Task<WriteResult?> FindChangeAsync(
+        ClusterContext cluster, TransactionPlan plan, ChangeAttempt stamp, Entry[] entries, Deadline deadline)
+    {
+        var change = stamp.Change;
+
+        // An applied attempt would have replaced this revision, and no revision is current twice.
+        var isAtRevision = change.Condition.Kind == ConditionKind.Revision && change.Condition.Holds(entries[0]);
+        if (isAtRevision || plan.IsRuledOut?.Invoke(index => !stamp.MayBeDroppedBy(entries[index])) is true)
+            stamp = stamp with { Change = change with { FirstSentAfter = UnixTime.None } };
+        var found = await EarlierAttempts.FindAsync(cluster, plan.Keys[0], stamp, entries[0], deadline);
+        if (found is WriteResult.Committed || entries[plan.ReceiptIndex!.Value].Find(change.Id) is null) return found;
+
+        // The change was applied, but a full disk or a large value kept its answer out of the receipt.
+        if (change.Operation.Returns != Returns.Nothing) return OutcomeTable.Forgotten;
+        return new WriteResult.Committed(0, false);
     }
 }

@@ -140,6 +140,8 @@ internal sealed class InstantRead(
         TransactionPlan plan, (Ballot Accepted, ProvenEntry? Read)[] known, HeldValues? held = null)
     {
         var proven = new ProvenEntry?[plan.Keys.Count];
+        // With its receipt key, the largest transaction has one key more than a request may name.
+        if (proven.Length > Limits.PageKeys) return proven;
         var ask = new PeerRequest.Ballots(plan.Keys);
         var answers = await new NearestMajority<PeerReply.Ballots>(cluster, ask, ask, cluster.Timing.Hedge).AskAsync();
         if (answers is not [(_, var own), ..]

@@ -73,6 +73,23 @@ public static class TransactionRules
             recalled is null ? !stamp.MayBeDroppedBy(entries[index]) : recalled[index] is null;
     }
 
+    /// <summary>Looks for an earlier attempt of a request in the entry of its receipt key (rule R180).</summary>
+    /// <returns>Committed with the stored answer as its value, or a mismatch; null if no answer is stored.</returns>
+    public static WriteResult? AnswerIn(Entry receipt, Change request) =>
+        (receipt.Find(RejectionId(request)) ?? receipt.Find(request.Id)) switch
+        {
+            { } other when other.Fingerprint != request.Fingerprint => new WriteResult.IdempotencyMismatch(),
+            { Value: { } answer } => new WriteResult.Committed(0, false) { Value = answer },
+            _ => null,
+        };
+
+    /// <summary>
+    /// The id under which a receipt key records a request that changed nothing. It includes the fingerprint, so a
+    /// corrected request may use the same idempotency key.
+    /// </summary>
+    private static OperationId RejectionId(Change request) =>
+        request.Id with { Low = request.Id.Low ^ request.Fingerprint };
+
     /// <summary>
     /// Records in each key's <see cref="KeyState.MayHaveLost"/> the retries whose earlier attempts the key may no
     /// longer remember.
@@ -104,24 +121,35 @@ public static class TransactionRules
         var receipt = new Value(decision.Receipt, Value.Binary);
         var keeper = (long)receipt.Bytes.Length * updates.Count <= SharedReceiptBytes
             ? -1
-            : updates.MinBy(update => update.Value?.Bytes.Length ?? 0).Index;
+            : updates.MinBy(update => (update.Index == plan.ReceiptIndex, update.Value?.Bytes.Length ?? 0)).Index;
         return With(receipt, keeper) is var writes && LockCodec.WriteRecord(writes) is not null
             ? writes : With(null, -1);
 
         Dictionary<Key, LockedWrite> With(Value? kept, int only) => updates.ToDictionary(
             update => plan.Keys[update.Index],
-            update => new LockedWrite(update.Value, update.Value is null ? 0 : update.Expiry.Milliseconds, new(
-                stamp.Change.Id, entries[update.Index].Revision + 1, entries[update.Index].IsTombstone,
-                stamp.Change.Fingerprint, SentBy: stamp.LastSentBy.Milliseconds)
-            {
-                ReturnedValue = stamp.Change.Fingerprint != 0 || update.Receipt is not null,
-                Value = stamp.Change.Fingerprint != 0 && kept is null ? null
-                    : update.Receipt ?? (only < 0 || only == update.Index ? kept : null),
-            })
+            update => new LockedWrite(
+                update.Value, update.Value is null ? 0 : update.Expiry.Milliseconds, Recorded(update, kept, only))
             {
                 LogRevision = stamp.NotedBy(),
-                Policy = policyOf?.Invoke(plan.Keys[update.Index]),
+                Policy = update.Index == plan.ReceiptIndex ? null : policyOf?.Invoke(plan.Keys[update.Index]),
                 IsTaken = update.IsTaken,
             });
+
+        AppliedChange Recorded(KeyUpdate update, Value? kept, int only)
+        {
+            var (request, entry) = (stamp.Change, entries[update.Index]);
+            var isRejected = update.Index == plan.ReceiptIndex && updates.Count == 1;
+            var applied = new AppliedChange(
+                isRejected ? RejectionId(request) : request.Id, entry.Revision + 1, entry.IsTombstone,
+                request.Fingerprint, update.Result?.Number, stamp.LastSentBy.Milliseconds);
+            if (update.Result is { Value: var returned })
+                return applied with { ReturnedValue = returned is not null, Value = kept is null ? null : returned };
+            return applied with
+            {
+                ReturnedValue = request.Fingerprint != 0 || update.Receipt is not null,
+                Value = request.Fingerprint != 0 && kept is null ? null
+                    : update.Receipt ?? (only < 0 || only == update.Index ? kept : null),
+            };
+        }
     }
 }

@@ -1,0 +1,31 @@
+using OrleansKv.Replication.Operations.Context;
+
+namespace OrleansKv.Replication.Operations.Routing;
+
+/// <summary>
+/// Keeps the receipts of commands in cluster metadata keys. It writes through their owners, so that a node without a
+/// vote can run a command too.
+/// </summary>
+internal sealed class CommandStore(ClusterContext cluster, KeyReads reads, ChangeDispatcher dispatcher) : ICommandStore
+{
+    /// <summary>How long a receipt lasts: twice as long as the network is assumed to delay a request.</summary>
+    private static readonly TimeSpan Life = TimeSpan.FromMinutes(10);
+
+    public Task<ReadResult> GetAsync(OperationId command) => reads.GetAsync(KeyOf(command), cluster.Clock.Deadline);
+
+    public Task<WriteResult> CompareAndSetAsync(OperationId command, Value? receipt, long? revision)
+    {
+        var condition = revision is { } known ? Condition.At(known) : Condition.Absent;
+        var change = new Change(cluster.Ids.Next(), receipt, condition)
+        {
+            TimeToLive = receipt is null ? TimeSpan.Zero : Life,
+            Options = ChangeOptions.Bulk,
+        };
+        return dispatcher.RunAsync(KeyOf(command), change, cluster.Clock.Deadline);
+    }
+
+    private static Key KeyOf(OperationId command) =>
+        Key.TryCreateAny($"_/membership/.commands/{command}", out var key, out _)
+            ? key
+            : throw new InvalidOperationException($"The id {command} makes no key.");
+}
