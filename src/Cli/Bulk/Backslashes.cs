@@ -8,8 +8,13 @@ internal static partial class Backslashes
     /// Whether the backslashes in a text were probably meant literally, as in a Windows path, and not as escapes.
     /// </summary>
     /// <param name="escapes">The characters that may follow a backslash in its format.</param>
-    public static bool LookLiteral(string written, string escapes) => WindowsName().IsMatch(written)
-        || Pair().Matches(written).Any(pair => !escapes.Contains(pair.ValueSpan[1]));
+    public static bool LookLiteral(string written, string escapes)
+    {
+        foreach (var pair in Pair().EnumerateMatches(written))
+            if (!escapes.Contains(written[pair.Index + 1]))
+                return true;
+        return WindowsName().IsMatch(written);
+    }
 
     /// <summary>
     /// Matches Windows paths and account names such as C:\new, .\tools, %HOME%\temp, \\host\new, bin\release or

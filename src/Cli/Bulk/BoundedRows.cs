@@ -8,12 +8,18 @@ namespace OrleansKv.Cli.Bulk;
 /// <param name="text">The CSV text, positioned at its header, with one character for each byte.</param>
 internal sealed class BoundedRows(TextReader text, CsvLayout layout, int maxBytes) : TextReader
 {
+    /// <summary>
+    /// The most fields in a row: four times the columns of a spreadsheet. Even an empty one costs the parser memory.
+    /// </summary>
+    private const int MaxFields = 65_536;
+
     private readonly char[] _buffer = new char[64 * 1024];
     private int _begin;
     private int _end;
     private Place _place;
     private char _previous;
     private long _rowBytes;
+    private long _rowSeparators;
     private long _rowLine;
 
     private enum Place
@@ -27,6 +33,8 @@ internal sealed class BoundedRows(TextReader text, CsvLayout layout, int maxByte
     /// <summary>The number of complete lines read from the file so far.</summary>
     public long Lines { get; private set; } = layout.LinesAbove;
 
+    private bool IsRowTooLong => _rowBytes > maxBytes || (_rowBytes > 0 && _rowSeparators >= MaxFields);
+
     private bool MayBeAtMark => _rowBytes == 0 && _buffer[_begin] == TextDecoder.Mark[0];
 
     /// <exception cref="LongRowException">
@@ -34,12 +42,12 @@ internal sealed class BoundedRows(TextReader text, CsvLayout layout, int maxByte
     /// </exception>
     public override async ValueTask<int> ReadAsync(Memory<char> buffer, CancellationToken cancellationToken = default)
     {
-        if (_rowBytes > maxBytes) throw await SkipRowAsync(cancellationToken);
+        if (IsRowTooLong) throw await SkipRowAsync(cancellationToken);
         while (await IsAtMarkAsync(cancellationToken)) _begin += TextDecoder.Mark.Length;
         if (!await HasMoreAsync(cancellationToken)) return 0;
         var first = _begin;
         var end = Math.Min(_end, first + buffer.Length);
-        while (_begin < end && _rowBytes <= maxBytes && (_begin == first || !MayBeAtMark)) Advance();
+        while (_begin < end && !IsRowTooLong && (_begin == first || !MayBeAtMark)) Advance();
         _buffer.AsMemory(first.._begin).CopyTo(buffer);
         return _begin - first;
     }
@@ -62,6 +70,7 @@ internal sealed class BoundedRows(TextReader text, CsvLayout layout, int maxByte
 
     private async ValueTask<LongRowException> SkipRowAsync(CancellationToken cancellation)
     {
+        var problem = _rowBytes > maxBytes ? ByteLines.TooLong(maxBytes) : $"has more than {MaxFields:N0} fields";
         while (_rowBytes > 0 && await HasMoreAsync(cancellation))
             while (_rowBytes > 0 && _begin < _end)
                 Advance();
@@ -72,13 +81,14 @@ internal sealed class BoundedRows(TextReader text, CsvLayout layout, int maxByte
         var extent = _place == Place.Quoted ? "; its quote is never closed, so the rest of the file was not imported"
             : lastLine > firstLine ? $"; the row ends in line {lastLine:N0}"
             : "";
-        return new(firstLine, $"the row {ByteLines.TooLong(maxBytes)}{extent}");
+        return new(firstLine, $"the row {problem}{extent}");
     }
 
     private void Advance()
     {
         var next = _buffer[_begin++];
-        if (_rowBytes++ == 0) _rowLine = Lines + 1;
+        if (_rowBytes++ == 0) (_rowLine, _rowSeparators) = (Lines + 1, 0);
+        if (next == layout.Separator && _place != Place.Quoted) _rowSeparators++;
         if (next == '\r' || (next == '\n' && _previous != '\r')) Lines++;
         if (next is '\r' or '\n' && _place != Place.Quoted) _rowBytes = 0;
         _previous = next;

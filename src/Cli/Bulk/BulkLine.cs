@@ -1,4 +1,3 @@
-using System.Net.Http.Headers;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Unicode;
@@ -101,7 +100,7 @@ internal static class BulkLine
     {
         try
         {
-            var content = Content.Text(entry.Value);
+            var content = Content.Text(entry.Value).Fitting();
             if (entry.ContentType is { } type) content = content.As(type);
             return new(KeyArgument.Parse(key).Text, content.ToValue(), ExpiryOf(entry.ExpiresAt))
             {
@@ -205,9 +204,9 @@ internal static class BulkLine
     private static Content ContentOf(Dictionary<string, JsonElement> members)
     {
         var type = Text(members, "contentType");
-        if (type is not null && !MediaTypeHeaderValue.TryParse(type, out _))
+        if (type is not null && !Content.IsMediaType(type))
             throw new FormatException($"\"contentType\": '{type}' is not a media type");
-        if (BytesOf(members) is { } bytes) return new Content(bytes, Value.Binary).As(type ?? Value.Binary);
+        if (BytesOf(members) is { } bytes) return new Content(bytes, Value.Binary).Fitting().As(type ?? Value.Binary);
         if (!members.TryGetValue("value", out var value))
             throw new FormatException("neither \"value\" nor \"base64\"");
         if (type is null || ValueJson.IsJson(type))

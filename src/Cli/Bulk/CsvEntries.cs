@@ -93,8 +93,16 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
             MaxRecordSize = 3 * ByteLines.MaxBytes,
             // In a row without quoted fields, a quote is an ordinary character, as in JSON or 5".
             OnMalformedRecord = bad => _hasBadQuote = bad.Reason != CsvMalformedReason.StrayQuote
-                || bad.RawRecord.Split(_layout.Separator).Any(field => field.TrimStart(' ').StartsWith('"')),
+                || HasQuotedField(bad.RawRecord),
         });
+    }
+
+    private bool HasQuotedField(ReadOnlySpan<char> row)
+    {
+        foreach (var field in row.Split(_layout.Separator))
+            if (row[field].TrimStart(' ') is ['"', ..])
+                return true;
+        return false;
     }
 
     private RawEntry EntryOf(string[] row)
@@ -148,10 +156,16 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
     }
 
     /// <summary>Whether a field may be the result of two stray quotes, which join the rows between them.</summary>
-    private bool HasRowsInside(string cell) => cell.AsSpan().ContainsAny('\r', '\n')
-        && cell[^1] is not ('\r' or '\n')
-        && cell[cell.AsSpan().IndexOfAny('\r', '\n')..].Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries)
-            .All(line => line.Contains(_layout.Separator));
+    private bool HasRowsInside(string cell)
+    {
+        var firstEnd = cell.AsSpan().IndexOfAny('\r', '\n');
+        if (firstEnd < 0 || cell[^1] is '\r' or '\n') return false;
+        var rest = cell.AsSpan(firstEnd);
+        foreach (var line in rest.SplitAny('\r', '\n'))
+            if (!rest[line].IsEmpty && !rest[line].Contains(_layout.Separator))
+                return false;
+        return true;
+    }
 
     private long LastLineOf(RawEntry row) => row.Line + _parser.RawRecord.TrimEnd("\r\n"u8) switch
     {

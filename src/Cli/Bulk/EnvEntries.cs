@@ -1,6 +1,6 @@
 using System.Text;
-using System.Text.Json;
 using System.Text.RegularExpressions;
+using OrleansKv.Cli.Store;
 
 namespace OrleansKv.Cli.Bulk;
 
@@ -9,13 +9,23 @@ internal sealed partial class EnvEntries(Stream stream, TextDecoder decoder) : I
 {
     private const string Escapes = "nrt\"\\$";
     private const string Meanings = "\n\r\t\"\\$";
+    private const string NeverClosed = "the quote is never closed, so the rest of the file was not imported";
+
+    /// <summary>
+    /// The most lines that a value can have, since each line break takes a byte. Further ones are not kept in memory.
+    /// </summary>
+    private const int MaxLines = Limits.ValueBytes + 1;
 
     private readonly SettingLines _lines = new(stream);
 
     /// <summary>
     /// Pending errors, one for each line inside a rejected multi-line value that looks like a setting of its own.
     /// </summary>
-    private readonly Queue<RawEntry> _swallowed = [];
+    private readonly Queue<(long Line, string Name)> _swallowed = [];
+
+    /// <summary>The line where that rejected value begins.</summary>
+    private long _rejectedLine;
+
     private long _number;
 
     public static bool IsAssignment(string line) => Assignment().IsMatch(line);
@@ -24,7 +34,12 @@ internal sealed partial class EnvEntries(Stream stream, TextDecoder decoder) : I
 
     public async ValueTask<RawEntry?> NextAsync(CancellationToken cancellation)
     {
-        if (_swallowed.TryDequeue(out var swallowed)) return swallowed with { Number = ++_number };
+        if (_swallowed.TryDequeue(out var swallowed))
+            return new(++_number, swallowed.Line)
+            {
+                Key = TextDecoder.Show(swallowed.Name),
+                Problem = $"the line is inside the rejected value of line {_rejectedLine:N0}",
+            };
         if (await _lines.BeginAsync(cancellation) is not { } line) return null;
         var entry = new RawEntry(++_number, _lines.Number);
         if (IsBlankOrComment(line)) return entry;
@@ -44,6 +59,7 @@ internal sealed partial class EnvEntries(Stream stream, TextDecoder decoder) : I
                 var begin when PemBegin().IsMatch(begin) => await PemAsync(begin, cancellation),
                 _ => Plain(rest),
             };
+            if (text.Value.Length > Limits.ValueBytes) throw TooLong();
             return entry with
             {
                 Key = decoder.Decode(name, entry.Line),
@@ -54,6 +70,15 @@ internal sealed partial class EnvEntries(Stream stream, TextDecoder decoder) : I
         {
             return entry with { Problem = e.Message };
         }
+    }
+
+    private static FormatException TooLong() => new(Content.TooLong().Message);
+
+    /// <summary>Adds a line to a value. Beyond <see cref="MaxLines"/>, it replaces the last, to find the end.</summary>
+    private static void Add(List<string> lines, string next)
+    {
+        if (lines.Count > MaxLines) lines[^1] = next;
+        else lines.Add(next);
     }
 
     private static string? VariablesIn(string written) =>
@@ -89,9 +114,11 @@ internal sealed partial class EnvEntries(Stream stream, TextDecoder decoder) : I
         int end;
         while ((end = CloseBrackets(lines[^1], ref depth)) < 0
             && await NextOfValueAsync(line => IsAssignment(line) && line[0] > ' ', cancellation) is { } next)
-            lines.Add(next);
+            Add(lines, next);
+        if (lines.Count > MaxLines) throw TooLong();
         if (end >= 0 && IsBlankOrComment(lines[^1][end..]) && lines[^1][end..] is not ['#', ..]
-            && string.Join('\n', lines[..^1].Append(lines[^1][..end])) is var json && IsJson(json))
+            && string.Join('\n', lines[..^1].Append(lines[^1][..end])) is var json
+            && ValueJson.IsWellFormed(Encoding.Latin1.GetBytes(json)))
             return new(json) { Warnings = [VariablesIn(json)] };
         return lines.Skip(1).All(IsBlankOrComment)
             ? Plain(first, end < 0 ? "The value begins with a bracket that is never closed" : null)
@@ -105,10 +132,11 @@ internal sealed partial class EnvEntries(Stream stream, TextDecoder decoder) : I
         var isInBlock = true;
         while (await NextOfValueAsync(isInBlock ? LooksLikeSetting : IsAssignment, cancellation) is { } next)
         {
-            lines.Add(next);
+            Add(lines, next);
             if (next.StartsWith("-----BEGIN ", StringComparison.Ordinal)) isInBlock = true;
             else if (IsPemEnd(next)) isInBlock = false;
         }
+        if (lines.Count > MaxLines) throw TooLong();
         var last = lines.FindLastIndex(IsPemEnd);
         if (last < 0 && !lines.Skip(1).All(IsBlankOrComment))
             throw Rejected($"the value continues to line {_lines.Number:N0}, and has no line -----END", lines);
@@ -132,20 +160,19 @@ internal sealed partial class EnvEntries(Stream stream, TextDecoder decoder) : I
         int end;
         while ((end = Unquote(lines[^1], quote, value)) < 0 && await _lines.ContinueAsync(cancellation) is { } next)
         {
-            lines.Add(next);
+            Add(lines, next);
             value.Append('\n');
         }
+        if (lines.Count > MaxLines) throw end < 0 ? new(NeverClosed) : TooLong();
         if (end < 0 || !IsBlankOrComment(lines[^1][(end + 1)..]))
         {
             if (quote != '"' || !EscapedEnd().IsMatch(first))
                 throw Rejected(
-                    end < 0
-                        ? "the quote is never closed, so the rest of the file was not imported"
-                        : $"text follows the closing quote in line {_lines.Number:N0}",
-                    lines);
+                    end < 0 ? NeverClosed : $"text follows the closing quote in line {_lines.Number:N0}", lines);
             _lines.Unread(lines[1..]);
             throw new FormatException("a backslash escapes the closing quote: put the value in single quotes");
         }
+        if (value.Length > Limits.ValueBytes) throw TooLong();
         var written = string.Join('\n', lines[..^1].Append(lines[^1][..end]));
         return new(value.ToString())
         {
@@ -167,13 +194,9 @@ internal sealed partial class EnvEntries(Stream stream, TextDecoder decoder) : I
     /// <param name="lines">The lines of the value, which were read last.</param>
     private FormatException Rejected(string why, List<string> lines)
     {
-        var first = _lines.Number - lines.Count + 1;
-        var problem = $"the line is inside the rejected value of line {first:N0}";
+        _rejectedLine = _lines.Number - lines.Count + 1;
         foreach (var (index, line) in lines.Index().Skip(1).Where(each => LooksLikeSetting(each.Item)))
-            _swallowed.Enqueue(new(0, first + index, Problem: problem)
-            {
-                Key = TextDecoder.Show(Assignment().Match(line).Groups["name"].Value),
-            });
+            _swallowed.Enqueue((_rejectedLine + index, Assignment().Match(line).Groups["name"].Value));
         return new(why);
     }
 
@@ -189,10 +212,11 @@ internal sealed partial class EnvEntries(Stream stream, TextDecoder decoder) : I
         {
             if (line[i] == quote)
             {
-                if (ShellApostrophes().Match(line, i) is not { Success: true } joint) return i;
-                value.Append('\'', joint.Groups["one"].Captures.Count);
-                i += joint.Length - 1;
-                if (!joint.Groups["reopens"].Success) return i;
+                var closing = i;
+                for (; quote == '\'' && ApostropheAt(line.AsSpan(i + 1)) is > 0 and var length; i += length)
+                    value.Append('\'');
+                if (i == closing || line.AsSpan(i + 1) is not ['\'', ..]) return i;
+                i++; // the quote reopens
                 continue;
             }
             var escape = quote == '"' && line[i] == '\\' && i + 1 < line.Length ? Escapes.IndexOf(line[i + 1]) : -1;
@@ -201,6 +225,10 @@ internal sealed partial class EnvEntries(Stream stream, TextDecoder decoder) : I
         }
         return -1;
     }
+
+    /// <summary>The length of a shell's escaped apostrophe, as in 'it'\''s' and 'it'"'"'s'; otherwise 0.</summary>
+    private static int ApostropheAt(ReadOnlySpan<char> text) =>
+        text.StartsWith("\\'") ? 2 : text.StartsWith("\"'\"") ? 3 : 0;
 
     /// <returns>The position after the bracket that closes the first one; -1 if it is not in this line.</returns>
     private static int CloseBrackets(string line, ref int depth)
@@ -215,23 +243,6 @@ internal sealed partial class EnvEntries(Stream stream, TextDecoder decoder) : I
         }
         return -1;
     }
-
-    private static bool IsJson(string text)
-    {
-        try
-        {
-            JsonDocument.Parse(text, ValueJson.Deep).Dispose();
-            return true;
-        }
-        catch (JsonException)
-        {
-            return false;
-        }
-    }
-
-    /// <summary>Matches a shell's escaped apostrophes, as in 'it'\''s' and 'it'"'"'s'.</summary>
-    [GeneratedRegex(@"\G'(?<one>\\'|""'"")+(?<reopens>')?")]
-    private static partial Regex ShellApostrophes();
 
     [GeneratedRegex(@"\\""[ \t]*(?:#|$)")]
     private static partial Regex EscapedEnd();

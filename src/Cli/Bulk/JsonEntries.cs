@@ -1,4 +1,6 @@
+using System.Text;
 using System.Text.Json;
+using OrleansKv.Cli.Store;
 
 namespace OrleansKv.Cli.Bulk;
 
@@ -16,6 +18,12 @@ internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxByte
 
     private const string OnlyCount = "the listing is only a count: request it with values=true instead of count=true";
 
+    /// <summary>
+    /// The most tokens that an entry can have, since each token of its value takes a byte. A parsed document needs 12
+    /// bytes for each, so an entry with more is rejected without being parsed.
+    /// </summary>
+    private const int MaxTokens = Limits.ValueBytes + 64;
+
     private static readonly JsonReaderOptions Deep = new() { MaxDepth = ValueJson.Deep.MaxDepth };
 
     private byte[] _buffer = new byte[64 * 1024];
@@ -30,6 +38,9 @@ internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxByte
 
     /// <summary>Whether the current line has contained anything but white space so far.</summary>
     private bool _isUsed;
+
+    /// <summary>The number of tokens read of the current entry.</summary>
+    private int _tokens;
 
     private bool _isInArray;
     private long _arrays;
@@ -157,6 +168,7 @@ internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxByte
         var isTail = _answer is not null && _buffer[_begin] == ']';
         if (isTail) (state, _answer, _isInArray) = (_answer!.Value, null, false);
         _seen = Seen.None;
+        _tokens = 0;
         try
         {
             while (!Advance(isLast, ref state, ref length))
@@ -183,7 +195,10 @@ internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxByte
         _column = json.Span.LastIndexOf((byte)'\n') is >= 0 and var at ? length - at - 1 : _column + length;
         var isAnswer = isTail || _seen.HasFlag(Seen.Entries)
             || (_seen.HasFlag(Seen.Header) && json.Span.IndexOf("\"cluster_id\""u8) > 0); // one without keys
-        if (!isAnswer || _seen.HasFlag(Seen.Other)) return new(++_number, line, json);
+        if (!isAnswer || _seen.HasFlag(Seen.Other))
+            return _tokens <= MaxTokens
+                ? new(++_number, line, json)
+                : new(++_number, line, default, Content.TooLong().Message) { Key = KeyOf(json.Span) };
         if (_seen.HasFlag(Seen.Entries))
         {
             (_answer, _isInArray, _arrays) = (state, true, _arrays + 1);
@@ -206,7 +221,7 @@ internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxByte
     {
         var reader = new Utf8JsonReader(Rest[length..], isLast, state);
         var isComplete = false;
-        while (!isComplete && reader.Read())
+        for (; !isComplete && reader.Read(); _tokens++)
             isComplete = reader.CurrentDepth == 0
                 ? reader.TokenType is not (JsonTokenType.StartObject or JsonTokenType.StartArray)
                 : reader.CurrentDepth == 1 && !_isInArray && !_seen.HasFlag(Seen.Other) && BeginsEntries(ref reader);
@@ -227,6 +242,20 @@ internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxByte
         else if (_property == Seen.Cursor && reader.TokenType == JsonTokenType.String) _seen |= Seen.HasCursor;
         else if (_property == Seen.Count && !reader.ValueSpan.SequenceEqual("0"u8)) _seen |= Seen.HasCount;
         return false;
+    }
+
+    /// <summary>Finds the key of an entry that is too large to parse; null if it has none that can be read.</summary>
+    private static string? KeyOf(ReadOnlySpan<byte> json)
+    {
+        var reader = new Utf8JsonReader(json, Deep);
+        while (reader.Read())
+            if (reader is { TokenType: JsonTokenType.PropertyName, CurrentDepth: 1 }
+                && reader.ValueSpan.SequenceEqual("key"u8) && reader.Read())
+                return ValueJson.Decode(
+                    json[(int)reader.TokenStartIndex..(int)reader.BytesConsumed], null, out var key) is null
+                    ? Encoding.UTF8.GetString(key)
+                    : null;
+        return null;
     }
 
     private static Seen PropertyOf(ReadOnlySpan<byte> name) => name switch
@@ -325,7 +354,7 @@ internal sealed class JsonEntries(Stream stream, int longest = ByteLines.MaxByte
         if (_end == _buffer.Length)
         {
             if (_begin > 0) Rest.CopyTo(_buffer);
-            else Array.Resize(ref _buffer, 2 * _buffer.Length);
+            else Array.Resize(ref _buffer, ByteLines.Grown(_buffer.Length, longest));
             (_begin, _end) = (0, _end - _begin);
         }
         var read = await stream.ReadAsync(_buffer.AsMemory(_end), cancellation);

@@ -1,5 +1,7 @@
+using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
+using OrleansKv.Cli.Store;
 
 namespace OrleansKv.Cli.Bulk;
 
@@ -7,6 +9,12 @@ namespace OrleansKv.Cli.Bulk;
 internal sealed partial class PropertiesEntries(Stream stream, TextDecoder decoder) : IEntryReader
 {
     private const string Escapes = "tnrfu\\:=#! \"'";
+
+    /// <summary>
+    /// The longest entry that is decoded, which takes several copies. A byte is written as at most six characters, so a
+    /// longer entry cannot be stored.
+    /// </summary>
+    private const int MaxLength = 7 * Limits.ValueBytes;
 
     private static readonly char[] Blanks = [' ', '\t', '\f'];
 
@@ -24,9 +32,15 @@ internal sealed partial class PropertiesEntries(Stream stream, TextDecoder decod
             whole.Append(line.AsSpan()[..^1]);
             line = (await _lines.ContinueAsync(cancellation) ?? "").TrimStart(Blanks);
         }
+        if (whole.Append(line).Length > MaxLength)
+            return entry with
+            {
+                Key = TextDecoder.Show(Name().Match(whole.ToString(0, Limits.KeyBytes)).Groups["key"].Value),
+                Problem = Content.TooLong().Message,
+            };
         try
         {
-            var text = decoder.Decode(whole.Append(line).ToString(), entry.Line);
+            var text = decoder.Decode(whole.ToString(), entry.Line);
             var name = Name().Match(text);
             entry = entry with { Key = Unescape(name.Groups["key"].Value) };
             var value = text[name.Length..];
@@ -46,20 +60,30 @@ internal sealed partial class PropertiesEntries(Stream stream, TextDecoder decod
 
     private static string Unescape(string written)
     {
-        var text = Escape().Replace(written, escape => escape.Value[1..] switch
+        var (plain, done) = (new StringBuilder(), 0);
+        foreach (var escape in Escape().EnumerateMatches(written))
         {
-            "t" => "\t",
-            "n" => "\n",
-            "r" => "\r",
-            "f" => "\f",
-            "u" => throw new FormatException("\\u needs four hexadecimal digits; to keep a backslash, double it"),
-            ['u', .. var digits] => $"{(char)Convert.ToUInt16(digits, 16)}",
-            var other => other,
-        });
+            plain.Append(written.AsSpan(done..escape.Index));
+            plain.Append(MeaningOf(written.AsSpan(escape.Index + 1, escape.Length - 1)));
+            done = escape.Index + escape.Length;
+        }
+        var text = plain.Append(written.AsSpan(done)).ToString();
         return Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text)) == text
             ? text
             : throw new FormatException("an escape is not Unicode (an unpaired surrogate)");
     }
+
+    /// <param name="escape">What follows the backslash.</param>
+    private static char MeaningOf(ReadOnlySpan<char> escape) => escape switch
+    {
+        "t" => '\t',
+        "n" => '\n',
+        "r" => '\r',
+        "f" => '\f',
+        "u" => throw new FormatException("\\u needs four hexadecimal digits; to keep a backslash, double it"),
+        ['u', .. var digits] => (char)ushort.Parse(digits, NumberStyles.HexNumber, CultureInfo.InvariantCulture),
+        _ => escape[0],
+    };
 
     [GeneratedRegex(@"^(?<key>(?>\\.|[^\\=: \t\f]+)*)[ \t\f]*(?<sign>[=:])?[ \t\f]*")]
     private static partial Regex Name();

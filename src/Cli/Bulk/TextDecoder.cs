@@ -28,9 +28,10 @@ internal sealed class TextDecoder(bool isUtf8, ImportNotes notes)
         raw.StartsWith(Mark, StringComparison.Ordinal) ? raw[Mark.Length..] : raw;
 
     /// <summary>Decodes text for a message, without affecting the detection of the file's encoding.</summary>
+    /// <remarks>Text that is longer than any header is cut off, because escaping it multiplies its size.</remarks>
     public static string Show(string raw)
     {
-        var bytes = Encoding.Latin1.GetBytes(raw);
+        var bytes = Encoding.Latin1.GetBytes(raw, 0, Math.Min(raw.Length, 64 * 1024));
         return Print.Visible((Utf8.IsValid(bytes) ? Encoding.UTF8 : Windows1252).GetString(bytes));
     }
 

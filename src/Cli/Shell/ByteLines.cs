@@ -29,6 +29,9 @@ internal sealed class ByteLines(Stream stream, int maxBytes = ByteLines.MaxBytes
     public static string TooLong(int maxBytes = MaxBytes) =>
         $"is longer than {maxBytes:N0} bytes, and the limit for a value is {Limits.ValueBytes:N0} bytes";
 
+    /// <summary>The next size of a full buffer: it doubles, but not far beyond the longest text to keep.</summary>
+    public static int Grown(int size, int maxBytes) => Math.Clamp(maxBytes, size, 2 * size) + (64 * 1024);
+
     /// <returns>Null at the end. The bytes are valid until the next call.</returns>
     public async ValueTask<ByteLine?> NextAsync(CancellationToken cancellation)
     {
@@ -59,7 +62,7 @@ internal sealed class ByteLines(Stream stream, int maxBytes = ByteLines.MaxBytes
     {
         if (_end < _buffer.Length) return;
         if (_begin > 0) _buffer.AsSpan(_begin.._end).CopyTo(_buffer);
-        else Array.Resize(ref _buffer, 2 * _buffer.Length);
+        else Array.Resize(ref _buffer, Grown(_buffer.Length, maxBytes));
         (_begin, _end) = (0, _end - _begin);
     }
 }

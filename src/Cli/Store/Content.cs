@@ -52,7 +52,11 @@ internal sealed record Content(ReadOnlyMemory<byte> Bytes, string Type)
     /// <exception cref="CliException">The content or its media type is too long for a value.</exception>
     public Value ToValue() => Encoding.UTF8.GetByteCount(Type) <= Limits.ContentTypeBytes
         ? new(Fitting().Bytes, Type)
-        : throw CliException.Usage($"The media type is longer than {Limits.ContentTypeBytes} bytes.");
+        : throw TypeTooLong();
+
+    /// <exception cref="CliException">It is too long. Parsing it could take a hundred times its length.</exception>
+    public static bool IsMediaType(string type) =>
+        type.Length <= Limits.ContentTypeBytes ? MediaTypeHeaderValue.TryParse(type, out _) : throw TypeTooLong();
 
     /// <summary>
     /// Returns this content with another media type. JSON from a file is converted to UTF-8 without comments or
@@ -63,10 +67,13 @@ internal sealed record Content(ReadOnlyMemory<byte> Bytes, string Type)
     /// </exception>
     public Content As(string type)
     {
-        if (!MediaTypeHeaderValue.TryParse(type, out _))
+        if (!IsMediaType(type))
             throw CliException.Usage($"'{type}' is not a media type, such as text/html or application/json.");
         return this with { Type = type, Bytes = ValueJson.IsJson(type) ? AsJson(type) : Bytes };
     }
+
+    private static CliException TypeTooLong() =>
+        CliException.Usage($"The media type is longer than {Limits.ContentTypeBytes} bytes.");
 
     private ReadOnlyMemory<byte> AsJson(string type)
     {
