@@ -66,7 +66,7 @@ public static class ChangeRules
         if (length > limit)
             return Update.Refuse(new WriteResult.TooLong(
                 $"The value would have {length} bytes, and may have at most {limit}; nothing was changed."));
-        byte[] joined = [.. start.Span, .. end.Bytes.Span];
+        var joined = AppendBuffer.Join(start, end.Bytes.Span);
         return new(new Value(joined, type), KeptExpiry(change, entry), length);
     }
 

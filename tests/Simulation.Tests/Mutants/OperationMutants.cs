@@ -25,7 +25,7 @@ internal static class OperationMutants
             typeof(Batch), "Decide", "(same.Result ?? Forgotten, null)",
             "(same.Result! with { Value = same.Value is null ? null : Entry.Value ?? same.Value }, null)")),
         new("an append replaces the value", 100, new Edit(
-            typeof(ChangeRules), "Append", "[.. start.Span, .. end.Bytes.Span]", "[.. end.Bytes.Span]")),
+            typeof(ChangeRules), "Append", "Join(start, end.Bytes.Span)", "Join(default, end.Bytes.Span)")),
         new("a retried append is applied again", 200, new Edit(
             typeof(Batch), "Decide", "var found = Entry.Find(change.Id);",
             "var found = change.Kind == ChangeKind.Append ? null : Entry.Find(change.Id);")),
