@@ -28,11 +28,7 @@ public static class KeyValueApi
         services.AddSingleton(provider => provider.GetRequiredService<StoreEngine>().Options);
         services.AddSingleton(provider => provider.GetRequiredService<StoreEngine>().Time);
         services.AddOptions<KestrelServerOptions>().Configure<LimitOptions>(ServerLimits.Apply);
-        services.AddOptions<SocketTransportOptions>().Configure(sockets =>
-        {
-            sockets.MaxReadBufferSize = ServerLimits.UnreadBytes;
-            sockets.Backlog = ServerLimits.WaitingConnections;
-        });
+        services.Configure<SocketTransportOptions>(sockets => sockets.Backlog = ServerLimits.WaitingConnections);
         services.AddSingleton(hosts ?? new([], []));
         services.AddSingleton<Router>();
         services.AddSingleton<Routes>();
@@ -61,6 +57,10 @@ public static class KeyValueApi
         services.AddSingleton<MetricsEndpoint>();
         return services;
     }
+
+    /// <summary>Charges the headers that a listener receives to the node's memory. Add TLS before this.</summary>
+    public static void MeterHeaders(this ListenOptions listen) => listen.Use(next =>
+        RequestHeads.Meter(next, listen.ApplicationServices.GetRequiredService<StoreEngine>()));
 
     /// <summary>
     /// Answers every request that matches no other endpoint of the app. Requests are dispatched by their raw target:
@@ -92,11 +92,6 @@ public static class KeyValueApi
 /// <summary>The limits enforced by the server, before a request reaches the endpoints.</summary>
 internal static class ServerLimits
 {
-    /// <summary>
-    /// The size limit of a connection's read buffer. Bodies that are refused are read and dropped, as HTTP requires.
-    /// </summary>
-    public const int UnreadBytes = 256 * 1024;
-
     /// <summary>
     /// The listen backlog. The operating system drops connections beyond it, which delays their clients by seconds.
     /// </summary>

@@ -17,9 +17,10 @@ internal sealed class Router(Routes routes, AllowedHosts hosts, Gate gate, Store
 
     public async Task AnswerAsync(HttpContext context)
     {
+        var heads = context.Features.Get<RequestHeads>();
         try
         {
-            var admitted = await AdmitAsync(context);
+            var admitted = heads?.TryBeginRequest(context) is false ? Problems.Overloaded() : await AdmitAsync(context);
             var problem = admitted.Problem;
             if (admitted.Value is { } request)
                 using (request.Caller.Reservation)
@@ -32,6 +33,10 @@ internal sealed class Router(Routes routes, AllowedHosts hosts, Gate gate, Store
         catch (Exception error)
         {
             await FailAsync(context, error);
+        }
+        finally
+        {
+            heads?.EndRequest();
         }
     }
 
@@ -137,7 +142,7 @@ internal sealed class Router(Routes routes, AllowedHosts hosts, Gate gate, Store
     private ValueTask FailAsync(HttpContext context, Exception error)
     {
         var isGone = error is ClientGoneException || context.RequestAborted.IsCancellationRequested;
-        if (!isGone && error is not BadHttpRequestException)
+        if (!isGone && error is not (BadHttpRequestException or NoRoomException))
             Log.RequestFailed(_log, error, context.Request.Method, context.TraceIdentifier);
         // A partial response cannot be recalled. Abort the connection, so that the client does not take it as complete.
         if (isGone || context.Response.HasStarted)
@@ -148,8 +153,12 @@ internal sealed class Router(Routes routes, AllowedHosts hosts, Gate gate, Store
         var ignored = context.Response.Headers[IgnoredParameters.Header];
         context.Response.Clear();
         context.Response.Headers[IgnoredParameters.Header] = ignored;
-        return error is BadHttpRequestException broken
-            ? Problems.Broken(broken).WriteAsync(context)
-            : Problems.Internal(context.TraceIdentifier).WriteAsync(context);
+        var problem = error switch
+        {
+            BadHttpRequestException broken => Problems.Broken(broken),
+            NoRoomException => Problems.Overloaded(),
+            _ => Problems.Internal(context.TraceIdentifier),
+        };
+        return problem.WriteAsync(context);
     }
 }

@@ -27,4 +27,7 @@ public static class MemoryLimit
     /// transaction still fits into every queue.
     /// </summary>
     public static double Share { get; } = Math.Clamp((double)(HeapBytes - BaseBytes) / FullBudgetBytes, 0.25, 1);
+
+    /// <summary>The memory beyond what all budgets need at their full size; zero if there is none.</summary>
+    public static long SpareBytes { get; } = Math.Max(HeapBytes - BaseBytes - FullBudgetBytes, 0);
 }

@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 
 namespace OrleansKv;
 
-/// <summary>Asks the operating system how far a connection has got with sending.</summary>
+/// <summary>Asks the operating system how far a connection has got with sending and receiving.</summary>
 public static class TcpProgress
 {
     /// <summary>The socket option TCP_INFO of Linux, and the offset of tcpi_bytes_acked in its value.</summary>
@@ -23,6 +23,19 @@ public static class TcpProgress
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
             return 0;
+        }
+    }
+
+    /// <summary>Whether bytes have arrived that were not read yet; false if the socket is closed.</summary>
+    public static bool HasUnreadBytes(Socket? socket)
+    {
+        try
+        {
+            return socket is { Available: > 0 };
+        }
+        catch (Exception e) when (e is SocketException or ObjectDisposedException)
+        {
+            return false;
         }
     }
 }

@@ -56,7 +56,10 @@ internal sealed class NodeHttp : IAsyncDisposable
             && watchers >= Math.Max(limits.MaxWatchers, defaults.MaxWatchers);
         if (clients < limits.MaxConnections && !isEnough)
             Log.FewFiles(log, options.Node, OpenFiles.Current.Limit, clients, limits.MaxConnections);
-        _open = ConnectionLimit.Within(limits.MaxConnections, clients);
+        var connections = limits.MaxConnections;
+        if (options.Certificates is not null && TlsConnections.Limit(limits, MemoryLimit.HeapBytes) is { } fewer)
+            (connections, watchers) = (fewer, Math.Min(watchers, WatchersWithin(fewer)));
+        _open = ConnectionLimit.Within(connections, clients);
         replica.Watches.MaxWatchers = Math.Min(limits.MaxWatchers, watchers);
         Builder.Services.AddSingleton(logs).AddSingleton<IHostLifetime, NullLifetime>();
         Builder.Services.AddSingleton(engine).AddKeyValueApi(hosts);
@@ -68,8 +71,9 @@ internal sealed class NodeHttp : IAsyncDisposable
                 listen.Use(ConnectionLimit.Release).Use(_connections.Count);
                 if (options.Certificates is { } certificates) listen.UseTlsForClients(certificates);
             });
-            options.Self.HttpListener.Listen(kestrel);
+            options.Self.HttpListener.Listen(kestrel, KeyValueApi.MeterHeaders);
         });
+        SocketBuffers.Use(Builder.Services, Math.Min(connections, clients));
         LimitedListeners.UseInKestrel(Builder.Services, _open);
     }
 

@@ -18,6 +18,12 @@ internal sealed class ReplySlot(CommandPipeline pipeline) : TaskCompletionSource
     /// </summary>
     public CancellationToken Unwanted { get; init; }
 
+    /// <summary>The memory of a published message, which is charged once for all subscribers; otherwise null.</summary>
+    public SharedMessage? Shared { get; init; }
+
+    /// <summary>The memory of the slot with its finished reply.</summary>
+    public long Bytes => RedisLimits.SlotBytes + Reply.Size;
+
     /// <summary>The bytes reserved for the reply from the node's memory budget while the command ran.</summary>
     public long Reserved { get; set; }
 
@@ -70,6 +76,8 @@ internal sealed class CommandPipeline(RedisNode node, ClientId client, Action<bo
     /// </summary>
     public ChannelReader<ReplySlot?> Replies => _replies.Reader;
 
+    public long Backlog => Volatile.Read(ref _bytes);
+
     /// <summary>Whether the next request may be read. Only the reader starts commands, so no lock is needed.</summary>
     public bool HasRoom => _running < _window && HasMemory;
 
@@ -77,7 +85,7 @@ internal sealed class CommandPipeline(RedisNode node, ClientId client, Action<bo
     /// Whether the connection may buffer more. Some clients send a whole pipeline before they read, so replies may pile
     /// up to MaxBatchAnswerBytes unless the node is short of memory.
     /// </summary>
-    private bool HasMemory => Volatile.Read(ref _bytes) is var bytes && (bytes < EngineLimits.SentAtATime
+    private bool HasMemory => Backlog is var bytes && (bytes < node.Clients.FairShare
         || (bytes < node.Limits.MaxBatchAnswerBytes && !node.Admission.IsScarce(isListing: false)));
 
     /// <summary>
@@ -116,7 +124,7 @@ internal sealed class CommandPipeline(RedisNode node, ClientId client, Action<bo
     public async ValueTask AdmitAsync(long bytes)
     {
         EndBatch();
-        if (!await node.Admission.WaitForRoomAsync(() => TryAdmit(bytes))) throw CommandException.Overloaded;
+        if (!await node.Admission.WaitForRoomAsync(() => TryAdmit(bytes), bytes)) throw CommandException.Overloaded;
     }
 
     /// <summary>Reserves an admitted command's place among the replies, and starts or queues it.</summary>
@@ -155,15 +163,14 @@ internal sealed class CommandPipeline(RedisNode node, ClientId client, Action<bo
 
     public async Task PushAsync(RespReply message, bool isResp3, CancellationToken unwanted)
     {
-        await WaitAsync(() => _bytes < EngineLimits.SentAtATime).WaitAsync(unwanted);
-        Push(message, isResp3, unwanted);
+        await WaitAsync(() => _bytes < node.Clients.FairShare).WaitAsync(unwanted);
+        Push(new(this) { Reply = message, IsResp3 = isResp3, Unwanted = unwanted });
     }
 
-    public bool TryPush(RespReply message, bool isResp3, CancellationToken unwanted)
+    public void Push(RespReply message, SharedMessage shared, bool isResp3, CancellationToken unwanted)
     {
-        if (!HasMemory) return false;
-        Push(message, isResp3, unwanted);
-        return true;
+        shared.Hold();
+        Push(new(this) { Reply = message, Shared = shared, IsResp3 = isResp3, Unwanted = unwanted });
     }
 
     /// <summary>
@@ -186,7 +193,7 @@ internal sealed class CommandPipeline(RedisNode node, ClientId client, Action<bo
 
     /// <summary>
     /// Tries to reserve memory for a reply. Only the reply that is next in line may exceed the connection's limit,
-    /// since the others cannot be sent and freed before it.
+    /// since the others cannot be sent and freed before it. If it is small, it may exceed the node's budget too.
     /// </summary>
     public bool TryReserve(ReplySlot slot, long bytes)
     {
@@ -194,7 +201,9 @@ internal sealed class CommandPipeline(RedisNode node, ClientId client, Action<bo
         {
             var more = bytes - slot.Reserved;
             if (more <= 0) return true;
-            if ((slot.IsDue || HasMemory) && node.Admission.TryTake(more))
+            var isExempt = slot.IsDue && bytes <= EngineLimits.SmallValue;
+            if (isExempt) node.Admission.Take(more);
+            if (isExempt || ((slot.IsDue || HasMemory) && node.Admission.TryTake(more)))
             {
                 (slot.Reserved, _bytes) = (bytes, _bytes + more);
                 return true;
@@ -220,10 +229,11 @@ internal sealed class CommandPipeline(RedisNode node, ClientId client, Action<bo
     /// <summary>Releases the memory of a reply that has been written or dropped.</summary>
     public void Sent(ReplySlot slot)
     {
-        node.Admission.Return(slot.Reply.Size);
+        if (slot.Shared is { } shared) shared.Release();
+        else node.Admission.Return(slot.Bytes);
         lock (_gate)
         {
-            _bytes -= slot.Reply.Size;
+            _bytes -= slot.Bytes;
             if (--_unsent == 0 && !_isSubscribed) activity(_isBusy = false);
             WakeWaiters();
         }
@@ -249,9 +259,9 @@ internal sealed class CommandPipeline(RedisNode node, ClientId client, Action<bo
     {
         var slot = (ReplySlot)call.Memory!;
         call.Session.NoteOutcome(call, reply);
-        var growth = reply.Size - slot.Reserved - slot.RequestBytes;
-        node.Admission.Take(growth);
         (slot.Reply, slot.IsResp3) = (reply, call.Session.IsResp3);
+        var growth = slot.Bytes - slot.Reserved - slot.RequestBytes;
+        node.Admission.Take(growth);
         lock (_gate)
         {
             foreach (var key in _lastOfKey.Count > 0 ? call.Keys : [])
@@ -270,15 +280,15 @@ internal sealed class CommandPipeline(RedisNode node, ClientId client, Action<bo
 
     private void Enqueue(ReplySlot slot)
     {
-        node.Admission.Take(slot.Reply.Size);
-        lock (_gate) Add(slot.Reply.Size);
+        if (slot.Shared is null) node.Admission.Take(slot.Bytes);
+        lock (_gate) Add(slot.Bytes);
         slot.SetResult();
         if (!_replies.Writer.TryWrite(slot)) Sent(slot); // a message that comes as the connection ends
     }
 
-    private void Push(RespReply message, bool isResp3, CancellationToken unwanted)
+    private void Push(ReplySlot message)
     {
-        Enqueue(new(this) { Reply = message, IsResp3 = isResp3, Unwanted = unwanted });
+        Enqueue(message);
         _replies.Writer.TryWrite(null);
     }
 

@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.IO.Pipelines;
-using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using OrleansKv.Redis.Commands;
 using OrleansKv.Redis.Wire;
@@ -12,11 +11,19 @@ namespace OrleansKv.Redis;
 /// is disconnected after the same timeout as over HTTP.
 /// </summary>
 /// <param name="broken">Is called when nothing more can be sent.</param>
-internal sealed class ReplySender(ConnectionContext connection, CommandPipeline pipeline, RedisNode node, Action broken)
+internal sealed class ReplySender(RedisSession session, CommandPipeline pipeline, RedisNode node, Action broken)
 {
-    private readonly PipeWriter _output = connection.Transport.Output;
+    private readonly PipeWriter _output = session.Connection.Transport.Output;
     private long _unflushed;
+    private long _charged;
     private bool _isBroken;
+
+    /// <summary>
+    /// How many bytes are written before a flush. They stay in memory until the client takes them, so the chunks shrink
+    /// early enough that sending one message to many subscribers does not make memory scarce.
+    /// </summary>
+    private int ChunkBytes =>
+        node.Admission.Bytes < node.Limits.MaxRequestBytes / 8 ? EngineLimits.SentAtATime : node.Clients.FairShare;
 
     /// <returns>Completes when every command of the connection has ended.</returns>
     public async Task RunAsync()
@@ -34,23 +41,25 @@ internal sealed class ReplySender(ConnectionContext connection, CommandPipeline 
                 if (!slot.Unwanted.IsCancellationRequested) await WriteAsync(slot.Reply, slot.IsResp3);
                 pipeline.Sent(slot);
             }
+        node.Admission.Return(_charged);
     }
 
     private async ValueTask WriteAsync(RespReply reply, bool isResp3)
     {
-        if (_unflushed >= EngineLimits.SentAtATime) await FlushAsync();
+        if (_unflushed >= ChunkBytes) await FlushAsync();
         if (_isBroken) return;
-        if (reply.Size <= EngineLimits.SentAtATime)
+        if (reply.Size <= ChunkBytes)
         {
             RespWriter.Write(_output, reply, isResp3);
-            _unflushed += reply.Size;
+            Wrote(reply.Size);
             return;
         }
         RespWriter.WriteHead(_output, reply, isResp3);
         for (var rest = reply.Bytes; !rest.IsEmpty && !_isBroken;)
         {
-            var part = rest[..Math.Min(rest.Length, EngineLimits.SentAtATime)];
+            var part = rest[..Math.Min(rest.Length, ChunkBytes)];
             _output.Write(part.Span);
+            Wrote(part.Length);
             rest = rest[part.Length..];
             await FlushAsync();
         }
@@ -58,10 +67,18 @@ internal sealed class ReplySender(ConnectionContext connection, CommandPipeline 
         foreach (var item in reply.Items) await WriteAsync(item, isResp3);
     }
 
+    /// <summary>Charges the connection's copy of a reply, which outlives the reply, until the next flush.</summary>
+    private void Wrote(long bytes)
+    {
+        _unflushed += bytes;
+        if (_unflushed <= EngineLimits.FreeOutput) return;
+        node.Admission.Take(_unflushed - _charged);
+        _charged = _unflushed;
+    }
+
     private async ValueTask FlushAsync()
     {
         if (_isBroken) return;
-        _unflushed = 0;
         try
         {
             var flush = _output.FlushAsync();
@@ -71,18 +88,24 @@ internal sealed class ReplySender(ConnectionContext connection, CommandPipeline 
         {
             // The client is gone. Whatever TLS or the socket throws, keep draining the replies to release their memory.
         }
+        finally
+        {
+            if (_charged > 0) node.Admission.Return(_charged);
+            (_unflushed, _charged) = (0, 0);
+        }
         _isBroken = true;
-        connection.Abort();
+        session.Connection.Abort();
         broken();
     }
 
     private async Task<FlushResult> InTimeAsync(Task<FlushResult> flush)
     {
-        var socket = connection.Features.Get<IConnectionSocketFeature>()?.Socket;
+        var socket = session.Connection.Features.Get<IConnectionSocketFeature>()?.Socket;
         if (await node.Engine.Readers.WaitAsync(
             flush, () => TcpProgress.AcknowledgedBytes(socket), () => node.Admission.IsScarce(isListing: false)))
             return await flush;
-        connection.Abort(); // ends the flush
+        if (session.Subscriptions.Count > 0) session.CloseSubscriber("it stopped reading");
+        session.Connection.Abort(); // ends the flush
         await flush;
         return new(isCanceled: false, isCompleted: true);
     }

@@ -17,17 +17,13 @@ internal sealed class RespConnection : IDisposable
     private readonly RespParser _parser;
     private readonly CommandPipeline _pipeline;
     private readonly RedisSession _session;
+    private readonly SenderPace _pace;
 
     /// <summary>Cancels the connection's read loop. Commands that have started are still answered.</summary>
     private readonly CancellationTokenSource _end;
 
     /// <summary>The bytes that the partly received request has taken from the node's memory budget.</summary>
     private long _taken;
-
-    /// <summary>
-    /// The progress of a partly received request: when its current timeout began, and the bytes received since.
-    /// </summary>
-    private (long Since, long Bytes)? _part;
 
     public RespConnection(ConnectionContext connection, RedisNode node)
     {
@@ -38,11 +34,13 @@ internal sealed class RespConnection : IDisposable
         var client = new ClientId(RedisSession.AddressOf(connection), Holder: null);
         _pipeline = new(node, client, node.Hosting.Activity(connection));
         _session = new(connection, node, _pipeline, Close, _pipeline.IdleMark);
+        var socket = connection.Features.Get<IConnectionSocketFeature>()?.Socket;
+        _pace = new(node.Time, () => TcpProgress.HasUnreadBytes(socket));
     }
 
     public async Task RunAsync()
     {
-        var sending = new ReplySender(_connection, _pipeline, _node, _end.Cancel).RunAsync();
+        var sending = new ReplySender(_session, _pipeline, _node, _end.Cancel).RunAsync();
         _node.Clients.Add(_session);
         try
         {
@@ -59,7 +57,7 @@ internal sealed class RespConnection : IDisposable
         finally
         {
             _node.Clients.Remove(_session);
-            _node.Admission.Return(_taken);
+            Release();
             _session.Transaction.End();
             await _session.Subscriptions.EndAllAsync();
             _pipeline.Complete();
@@ -88,21 +86,32 @@ internal sealed class RespConnection : IDisposable
             var isInRequest = unconsumed > 0 || _parser.IsInRequest;
             var read = await (isInRequest ? ReadRestAsync(input) : input.ReadAsync(_end.Token));
             var buffer = read.Buffer;
-            _part = isInRequest && _part is var (since, bytes) ? (since, bytes + buffer.Length - unconsumed) : null;
+            _pace.Received(buffer.Length - unconsumed);
             while (!buffer.IsEmpty)
             {
-                if (!_pipeline.HasRoom) await _pipeline.WaitForRoomAsync();
+                if (!_pipeline.HasRoom && buffer.Length < read.Buffer.Length)
+                {
+                    // Release the input of the started commands first, because nothing accounts for it.
+                    input.AdvanceTo(buffer.Start);
+                    await _pipeline.WaitForRoomAsync();
+                    read = await input.ReadAsync(_end.Token);
+                    buffer = read.Buffer;
+                }
+                else if (!_pipeline.HasRoom) await _pipeline.WaitForRoomAsync();
                 if (_end.IsCancellationRequested) return;
                 _parser.IsAnonymous = _session.IsAnonymous;
-                if (!_parser.TryRead(ref buffer, out var request)) break;
-                _part = null;
-                if (IsHttp(request)) return;
-                await StartAsync(request);
+                if (_parser.TryRead(ref buffer, out var request))
+                {
+                    _pace.Restart();
+                    if (IsHttp(request)) return;
+                    await StartAsync(request);
+                }
+                else if (TryReserve(_parser.Holds(buffer.Length))) break;
+                else _parser.Refuse(CommandException.Overloaded); // the next turn skips what has arrived of it
             }
             if (read.IsCompleted) return;
             unconsumed = buffer.Length;
             _pipeline.EndBatch();
-            Reserve(_parser.Holds(unconsumed));
             input.AdvanceTo(buffer.Start, read.Buffer.End);
         }
     }
@@ -112,34 +121,36 @@ internal sealed class RespConnection : IDisposable
     /// </summary>
     private async ValueTask<System.IO.Pipelines.ReadResult> ReadRestAsync(PipeReader input)
     {
-        if (_part is not { Bytes: < EngineLimits.SentAtATime }) _part = (_node.Time.GetTimestamp(), 0);
+        var next = input.ReadAsync(_end.Token);
+        if (next.IsCompleted) return await next;
+        var reading = next.AsTask();
         var isScarce = _taken > EngineLimits.SentAtATime && _node.Admission.IsScarce(isListing: false);
-        var left = TimeSpan.FromSeconds(isScarce ? EngineLimits.ScarceSeconds : _node.Limits.HeaderSeconds)
-            - _node.Time.GetElapsedTime(_part.Value.Since);
-        using var late = new CancellationTokenSource(left.Ticks > 0 ? left : default, _node.Time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, _end.Token);
-        try
-        {
-            return await input.ReadAsync(either.Token);
-        }
-        catch (OperationCanceledException) when (late.IsCancellationRequested)
-        {
-            throw new RespException("the rest of the request did not arrive in time");
-        }
+        var seconds = isScarce ? EngineLimits.ScarceSeconds : _node.Limits.HeaderSeconds;
+        if (await _pace.WaitAsync(reading, TimeSpan.FromSeconds(seconds))) return await reading;
+        await _end.CancelAsync();
+        await ((Task)reading).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        throw new RespException("the rest of the request did not arrive in time");
     }
 
-    /// <summary>Accounts for the unfinished request, or drops it if the node has no memory for it.</summary>
-    private void Reserve(long bytes)
+    /// <summary>Sets the charge for the unfinished request.</summary>
+    /// <returns>False if the node has no memory for the request. Nothing is charged then.</returns>
+    private bool TryReserve(long bytes)
     {
         // Never drop a request that is still this small: it may be a MULTI or an EXEC, which must not go unnoticed.
-        if (bytes > _taken && bytes <= RedisLimits.NameBytes) _node.Admission.Take(bytes - _taken);
-        else if (bytes > _taken && !_node.Admission.TryTake(bytes - _taken))
+        if (bytes <= Math.Max(_taken, RedisLimits.NameBytes)) _node.Admission.Take(bytes - _taken);
+        else if (!_node.Admission.TryTake(bytes - _taken))
         {
-            _parser.Refuse(CommandException.Overloaded);
-            bytes = 0;
+            Release();
+            return false;
         }
-        if (bytes < _taken) _node.Admission.Return(_taken - bytes);
         _taken = bytes;
+        return true;
+    }
+
+    private void Release()
+    {
+        _node.Admission.Return(_taken);
+        _taken = 0;
     }
 
     private async ValueTask StartAsync(RespRequest request)
@@ -156,13 +167,13 @@ internal sealed class RespConnection : IDisposable
             _node.Clients.CountCommand();
             if (_session.Transaction.Take(call, request.Size) is { } reply)
             {
-                Reserve(0);
+                Release();
                 _pipeline.Answer(reply);
                 return;
             }
             if (call.Keys.Length > 0) _node.Admission.CountServed();
             if (call.Command.RunsAlone) await _pipeline.WaitForAllAsync();
-            var bytes = request.Size + (call.Queued?.Bytes ?? 0);
+            var bytes = RedisLimits.SlotBytes + request.Size + call.Overhead + (call.Queued?.Memory ?? 0);
             if (!_pipeline.TryAdmit(bytes - _taken)) await _pipeline.AdmitAsync(bytes - _taken);
             _taken = 0;
             var running = _pipeline.Start(call, bytes);
@@ -170,7 +181,7 @@ internal sealed class RespConnection : IDisposable
         }
         catch (CommandException e)
         {
-            Reserve(0);
+            Release();
             _session.Transaction.Refused(call, request.RefusedName);
             _session.NoteOutcome(call, e.Reply);
             _pipeline.Answer(e.Reply);

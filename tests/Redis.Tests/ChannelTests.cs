@@ -54,18 +54,59 @@ public sealed class ChannelTests : RespTest
     }
 
     [Fact]
-    public async Task A_subscriber_that_does_not_read_is_closed()
+    public async Task A_subscriber_that_does_not_read_is_closed_and_logged()
     {
-        var node = await StartAsync(time: new FakeTimeProvider());
+        var time = new FakeTimeProvider();
+        var node = await StartAsync(time: time);
         var (publisher, subscriber) = (await ConnectAsync(node), await ConnectAsync(node));
         await subscriber.AskAsync("SUBSCRIBE c");
         await Poll.UntilAsync("it has no subscriber", async () =>
         {
             await publisher.SendAsync(RespClient.Frame("PUBLISH", "c", new('x', 1_000_000)));
             Assert.InRange(node.Admission.Bytes, 0, 2 * Limits.MaxBatchAnswerBytes);
-            return await publisher.ReadAsync() == ":0";
+            var reply = publisher.ReadAsync();
+            await Poll.UntilAsync("it is answered", () =>
+            {
+                if (IsDelivering(node, 1_000_000)) time.Advance(EngineLimits.RoomTimeout);
+                return reply.IsCompleted;
+            });
+            return await reply == ":0";
         });
         Assert.EndsWith(RespClient.Closed, await subscriber.ReadAsync(1000));
+        Assert.Contains("disconnected the subscriber at 127.0.0.1:", Assert.Single(Warnings.Errors));
+    }
+
+    [Fact]
+    public async Task A_message_is_charged_once_however_many_subscribers_wait_for_it()
+    {
+        const int Subscribers = 40;
+        Limits.MaxRequestBytes = 4 * 1024 * 1024;
+        var node = await StartAsync(time: new FakeTimeProvider());
+        var subscribers = await Task.WhenAll(Enumerable.Range(0, Subscribers).Select(_ => ConnectAsync(node)));
+        foreach (var subscriber in subscribers) await subscriber.AskAsync("SUBSCRIBE c");
+        var publisher = await ConnectAsync(node);
+        for (var i = 0; i < 12; i++)
+        {
+            await publisher.SendAsync(RespClient.Frame("PUBLISH", "c", new('x', 500_000)));
+            Assert.Equal($":{Subscribers}", await publisher.ReadAsync());
+        }
+    }
+
+    [Fact, Tier(2)]
+    public async Task A_publisher_waits_for_a_subscriber_that_is_behind_but_catches_up()
+    {
+        const int Messages = 40;
+        Limits.MaxBatchAnswerBytes = 1024;
+        var time = new SteppedTime();
+        var node = await StartAsync(time: time);
+        var (publisher, subscriber) = (await ConnectAsync(node), await ConnectAsync(node));
+        await subscriber.AskAsync("SUBSCRIBE c");
+        var message = new string('x', 500_000);
+        var sending = publisher.SendAsync(
+            string.Concat(Enumerable.Repeat(RespClient.Frame("PUBLISH", "c", message), Messages)));
+        for (var i = 0; i < Messages; i++) Assert.EndsWith(message, await subscriber.ReadAsync());
+        await sending;
+        Assert.All((await publisher.ReadAsync(Messages)).Split(" | "), count => Assert.Equal(":1", count));
     }
 
     [Fact]
@@ -139,4 +180,7 @@ public sealed class ChannelTests : RespTest
         c.Peer.IsSilent = true;
         Assert.Contains("orleanskv kv-C 6379 kv-B 6379", await listener.ReadAsync(2));
     }
+
+    /// <summary>Whether a whole message has arrived and waits for delivery, when it is charged twice.</summary>
+    private static bool IsDelivering(RespNode node, int bytes) => node.Admission.Bytes >= 2 * bytes;
 }

@@ -40,6 +40,37 @@ public sealed class PressureTests : RespTest
         Assert.Equal("+OK | +QUEUED", await client.AskAsync("LTI", "SET k v"));
     }
 
+    [Theory]
+    [InlineData("SETRANGE k 1000 x", ":1001")]
+    [InlineData("SUNIONSTORE k s", ":2")]
+    [InlineData("SCARD s", ":2")]
+    public async Task A_command_without_memory_for_its_working_copy_changes_nothing(string command, string reply)
+    {
+        var node = await StartAsync(time: _time);
+        var (client, drafts) = (await ConnectAsync(node), node.Admission.Drafts);
+        await client.AskAsync("SADD s a b");
+        drafts.Take(drafts.Limit);
+        Assert.StartsWith("-TRYAGAIN", await WhileTimePassesAsync(_time, client.AskAsync(command)));
+        drafts.Return(drafts.Limit);
+        Assert.Equal($":0 | {reply}", await client.AskAsync("EXISTS k", command));
+    }
+
+    [Fact]
+    public async Task An_unfinished_inline_command_that_does_not_fit_is_skipped_and_aborts_its_transaction()
+    {
+        var node = await StartAsync(time: _time);
+        var client = await ConnectAsync(node);
+        await client.AskAsync("MULTI");
+        await Poll.UntilAsync("the reply is sent", () => node.Admission.Bytes == 0);
+        await client.SendAsync($"SET k {Large[..1000]}");
+        await Poll.UntilAsync("it is charged", () => node.Admission.Bytes >= 1000);
+        node.Admission.Take(Limits.MaxRequestBytes);
+        await client.SendAsync("x");
+        await Poll.UntilAsync("it is dropped", () => node.Admission.Bytes == Limits.MaxRequestBytes);
+        node.Admission.Return(Limits.MaxRequestBytes);
+        Assert.Matches(@"^-TRYAGAIN.* \| -EXECABORT.* \| :0$", await client.AskAsync("*1", "EXEC", "EXISTS k"));
+    }
+
     [Fact]
     public async Task Large_replies_of_an_ordered_pipeline_all_arrive_although_they_exceed_the_share_of_a_client()
     {

@@ -33,6 +33,8 @@ public abstract class RespTest : IAsyncLifetime
 
     protected NodeLog Refusals { get; } = new(LogLevel.Warning);
 
+    protected NodeLog Warnings { get; } = new(LogLevel.Warning);
+
     protected LimitOptions Limits { get; } = new();
 
     /// <summary>Whether the nodes that start from now on keep the order only of commands on the same key.</summary>
@@ -52,7 +54,7 @@ public abstract class RespTest : IAsyncLifetime
         foreach (var node in _nodes)
         {
             await node.App.StopAsync().Soon();
-            Assert.Equal(0, node.Admission.Bytes);
+            Assert.Equal((0, 0), (node.Admission.Bytes, node.Admission.Drafts.Used));
             var free = Enumerable.Range(0, Limits.MaxRequests + 1).Count(_ => node.Admission.TryRequest());
             Assert.Equal(Limits.MaxRequests, free);
             Assert.Empty(node.Log.Errors);
@@ -92,7 +94,7 @@ public abstract class RespTest : IAsyncLifetime
             View = view,
             Configure = builder =>
             {
-                builder.Logging.AddProvider(log);
+                builder.Logging.AddProvider(log).AddProvider(Warnings);
                 builder.Services.AddRedis(hosting, peer, refused);
                 builder.WebHost.ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0, port =>
                 {

@@ -36,7 +36,7 @@ internal static class ApiLimits
     /// <summary>How many bytes of events a watch buffers before it flushes, while more events are ready.</summary>
     public const int EventBytes = 16 * 1024;
 
-    /// <summary>The estimated size, in bytes, of a watch event without its value: its key and id.</summary>
+    /// <summary>The estimated size, in bytes, of a watch event without its key and value.</summary>
     public const int EventOverhead = 256;
 
     /// <summary>

@@ -1,19 +1,32 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using System.Numerics;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
 namespace OrleansKv.Api.Http;
 
-/// <summary>A request's body in a pooled buffer.</summary>
+/// <summary>
+/// A request's body in a pooled buffer. The buffer grows with the bytes that arrive, not with the length that the
+/// client claims, and stays within the <see cref="Reservation.Copies"/> of them that the request is charged.
+/// </summary>
 internal sealed class RequestBody : IDisposable
 {
-    private const int FirstBuffer = 4 * 1024;
+    /// <summary>
+    /// The pool of buffers above <see cref="ApiLimits.KeptBuffer"/>. After a flood, the shared pool keeps dozens of
+    /// each size, which is more than a small node has.
+    /// </summary>
+    private static readonly ArrayPool<byte> LargeBuffers = MemoryLimit.Share < 1
+        ? ArrayPool<byte>.Create(Limits.ValueBytes, maxArraysPerBucket: 4)
+        : ArrayPool<byte>.Shared;
 
-    private byte[] _buffer;
+    private static readonly TimeSpan ScarceTimeout = TimeSpan.FromSeconds(EngineLimits.ScarceSeconds);
+
+    private byte[] _buffer = [];
     private int _length;
 
-    private RequestBody(int expected) => _buffer = ArrayPool<byte>.Shared.Rent(expected);
+    /// <summary>Null until the body has had to wait while memory was scarce.</summary>
+    private SenderPace? _pace;
 
     public ReadOnlySpan<byte> Bytes => _buffer.AsSpan(0, _length);
 
@@ -24,8 +37,7 @@ internal sealed class RequestBody : IDisposable
     {
         var request = context.Request;
         if (request.ContentLength > limit) return tooLong();
-        // Content-Length is only a claim: the buffer grows with what actually arrives.
-        var body = new RequestBody((int)Math.Min(request.ContentLength ?? FirstBuffer, 16 * FirstBuffer));
+        var body = new RequestBody();
         var isRead = false;
         try
         {
@@ -50,17 +62,21 @@ internal sealed class RequestBody : IDisposable
 
     public void Dispose()
     {
-        ArrayPool<byte>.Shared.Return(_buffer);
+        PoolOf(_buffer.Length).Return(_buffer);
         _buffer = [];
         _length = 0;
     }
+
+    private static ArrayPool<byte> PoolOf(int length) =>
+        length <= ApiLimits.KeptBuffer ? ArrayPool<byte>.Shared : LargeBuffers;
 
     private async ValueTask<Problem?> FillAsync(HttpContext context, int limit, Func<Problem> tooLong)
     {
         var reader = context.Request.BodyReader;
         while (true)
         {
-            var read = await ReadAsync(context, reader, limit + 1 - _length);
+            var read = await ReadAsync(context, reader);
+            _pace?.Received(read.Buffer.Length);
             var problem = _length + read.Buffer.Length > limit ? tooLong()
                 : read.IsCanceled ? Problems.Overloaded()
                 : RequestBudget.TryTake(context, read.Buffer.Length) ? null
@@ -75,15 +91,15 @@ internal sealed class RequestBody : IDisposable
     /// <summary>
     /// Reads the next part of the body. The read is canceled if the client is too slow while memory is scarce.
     /// </summary>
-    /// <param name="enough">The number of further bytes that would put the body over its limit.</param>
-    private static async ValueTask<System.IO.Pipelines.ReadResult> ReadAsync(
-        HttpContext context, PipeReader reader, int enough)
+    private async ValueTask<System.IO.Pipelines.ReadResult> ReadAsync(HttpContext context, PipeReader reader)
     {
         try
         {
-            if (!RequestBudget.IsScarce(context)) return await reader.ReadAsync();
-            var reading = reader.ReadAtLeastAsync(Math.Min(enough, EngineLimits.SentAtATime)).AsTask();
-            if (!await SlowClients.IsInTimeAsync(context, reading)) reader.CancelPendingRead();
+            var next = reader.ReadAsync();
+            if (next.IsCompleted || !RequestBudget.IsScarce(context)) return await next;
+            var reading = next.AsTask();
+            _pace ??= SlowClients.PaceOfBody(context);
+            if (!await _pace.WaitAsync(reading, ScarceTimeout)) reader.CancelPendingRead();
             return await reading;
         }
         catch (Exception e) when (e is not BadHttpRequestException
@@ -98,9 +114,10 @@ internal sealed class RequestBody : IDisposable
         var length = _length + (int)bytes.Length;
         if (length > _buffer.Length)
         {
-            var larger = ArrayPool<byte>.Shared.Rent(Math.Max(length, 2 * _buffer.Length));
+            var capacity = (int)BitOperations.RoundUpToPowerOf2((uint)length);
+            var larger = PoolOf(capacity).Rent(capacity);
             Bytes.CopyTo(larger);
-            ArrayPool<byte>.Shared.Return(_buffer);
+            PoolOf(_buffer.Length).Return(_buffer);
             _buffer = larger;
         }
         bytes.CopyTo(_buffer.AsSpan(_length));

@@ -27,6 +27,8 @@ internal static class RequestBudget
         return reservation;
     }
 
+    public static bool IsReserved(HttpContext context) => context.Features.Get<Reservation>() is not null;
+
     /// <summary>Reserves memory for the request; returns false if the budget is exhausted.</summary>
     public static bool TryTake(HttpContext context, long bytes) =>
         context.Features.Get<Reservation>() is not { } reservation || reservation.TryTake(bytes);

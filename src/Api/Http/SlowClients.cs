@@ -1,4 +1,5 @@
 using System.IO.Pipelines;
+using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
@@ -13,13 +14,22 @@ internal static class SlowClients
 {
     /// <summary>Sends a response body in chunks, each with its own timeout.</summary>
     /// <exception cref="ClientGoneException">The client did not read in time.</exception>
+    /// <exception cref="NoRoomException">The request has no reservation, and there is no memory.</exception>
     public static async ValueTask SendAsync(HttpContext context, ReadOnlyMemory<byte> answer)
     {
         RequestBudget.EndWork(context); // a change whose client is slow to read the answer must not hold up others
         var to = context.Response.BodyWriter;
-        for (; answer.Length > EngineLimits.SentAtATime; answer = answer[EngineLimits.SentAtATime..])
-            await AcceptedAsync(context, to.WriteAsync(answer[..EngineLimits.SentAtATime]));
-        await AcceptedAsync(context, to.WriteAsync(answer));
+        var charge = ChargeUnreserved(context, answer.Length);
+        try
+        {
+            for (; answer.Length > EngineLimits.SentAtATime; answer = answer[EngineLimits.SentAtATime..])
+                await AcceptedAsync(context, to.WriteAsync(answer[..EngineLimits.SentAtATime]));
+            await AcceptedAsync(context, to.WriteAsync(answer));
+        }
+        finally
+        {
+            if (charge > 0) EngineOf(context).Admission.Connections.Return(charge);
+        }
     }
 
     /// <summary>Flushes the response.</summary>
@@ -36,20 +46,27 @@ internal static class SlowClients
         cancellation.ThrowIfCancellationRequested();
     }
 
-    /// <summary>Waits, with a timeout, until the client has sent the next chunk of its request.</summary>
-    /// <returns>False if it is too slow.</returns>
-    public static async Task<bool> IsInTimeAsync(HttpContext context, Task transfer)
+    /// <summary>Creates the check of how fast the client sends its request's body.</summary>
+    public static SenderPace PaceOfBody(HttpContext context) =>
+        new(EngineOf(context).Time, () => TcpProgress.HasUnreadBytes(SocketOf(context)));
+
+    private static StoreEngine EngineOf(HttpContext context) =>
+        context.RequestServices.GetRequiredService<StoreEngine>();
+
+    private static Socket? SocketOf(HttpContext context) => context.Features.Get<IConnectionSocketFeature>()?.Socket;
+
+    /// <summary>
+    /// Charges the response to a request that is exempt from admission, such as the metrics or a file of the console.
+    /// Only the connection limit bounds the number of those requests.
+    /// </summary>
+    /// <returns>The bytes to return to <see cref="Admission.Connections"/>.</returns>
+    private static long ChargeUnreserved(HttpContext context, long bytes)
     {
-        var engine = context.RequestServices.GetRequiredService<StoreEngine>();
-        try
-        {
-            await transfer.WaitAsync(engine.Admission.SendTimeout(RequestBudget.IsScarce(context)), engine.Time);
-            return true;
-        }
-        catch (TimeoutException)
-        {
-            return false;
-        }
+        // The response to a change cannot be refused, because the change has been made.
+        if (bytes <= EngineLimits.FreeOutput || context.Request.Method != "GET" || RequestBudget.IsReserved(context))
+            return 0;
+        var charge = Reservation.Copies * bytes;
+        return EngineOf(context).Admission.Connections.TryTake(charge) ? charge : throw new NoRoomException();
     }
 
     private static async ValueTask AcceptedAsync(HttpContext context, ValueTask<FlushResult> sending)
@@ -60,10 +77,12 @@ internal static class SlowClients
             return;
         }
         var flush = sending.AsTask();
-        var socket = context.Features.Get<IConnectionSocketFeature>()?.Socket;
-        var readers = context.RequestServices.GetRequiredService<StoreEngine>().Readers;
-        if (!await readers.WaitAsync(
-            flush, () => TcpProgress.AcknowledgedBytes(socket), () => RequestBudget.IsScarce(context)))
+        var (engine, socket) = (EngineOf(context), SocketOf(context));
+        if (!await engine.Readers.WaitAsync(
+            flush, () => TcpProgress.AcknowledgedBytes(socket),
+            () => RequestBudget.IsReserved(context)
+                ? RequestBudget.IsScarce(context)
+                : engine.Admission.Connections.IsScarce))
         {
             context.Abort(); // ends the transfer as well
             throw new ClientGoneException(new TimeoutException());
@@ -71,3 +90,6 @@ internal static class SlowClients
         await flush;
     }
 }
+
+/// <summary>The node has no memory for a response. The request changed nothing, and gets a 503.</summary>
+internal sealed class NoRoomException : Exception;

@@ -5,19 +5,21 @@ using System.Text.Json;
 namespace OrleansKv.Api.Watching;
 
 /// <summary>Writes watch events as server-sent events (WHATWG HTML, section 9.2).</summary>
-internal sealed class EventStream : IDisposable
+internal static class EventStream
 {
     public const string MediaType = "text/event-stream";
 
-    private readonly Utf8JsonWriter _writer;
-    private ArrayBufferWriter<byte> _json = NewBuffer();
+    /// <summary>The buffer for an event's data. It belongs to the thread, so that an idle watcher holds none.</summary>
+    [ThreadStatic]
+    private static ArrayBufferWriter<byte>? _json;
 
-    public EventStream() => _writer = new(_json, JsonBody.Options);
+    [ThreadStatic]
+    private static Utf8JsonWriter? _writer;
 
     public static void WriteHeartbeat(IBufferWriter<byte> to) => to.Write(": heartbeat\n\n"u8);
 
     /// <param name="withValues">Whether a put includes its value.</param>
-    public void Write(IBufferWriter<byte> to, WatchEvent e, bool withValues)
+    public static void Write(IBufferWriter<byte> to, WatchEvent e, bool withValues)
     {
         if (e.Kind == WatchKind.Idle)
         {
@@ -32,14 +34,8 @@ internal sealed class EventStream : IDisposable
         WriteId(to, e);
         WriteData(to, DataOf(e, withValues));
         to.Write("\n"u8);
-        if (_json.Capacity <= ApiLimits.KeptBuffer) return;
-        _json = NewBuffer(); // clearing the old buffer would keep its size
-        _writer.Reset(_json);
+        if (_json!.Capacity > ApiLimits.KeptBuffer) (_json, _writer) = (null, null); // clearing would keep its size
     }
-
-    public void Dispose() => _writer.Dispose();
-
-    private static ArrayBufferWriter<byte> NewBuffer() => new(1024);
 
     private static void WriteId(IBufferWriter<byte> to, WatchEvent e)
     {
@@ -64,34 +60,30 @@ internal sealed class EventStream : IDisposable
         }
     }
 
-    private ReadOnlySpan<byte> DataOf(WatchEvent e, bool withValues)
+    private static ReadOnlySpan<byte> DataOf(WatchEvent e, bool withValues)
     {
-        _json.ResetWrittenCount();
+        var json = _json ??= new(1024);
+        var writer = _writer ??= new(json, JsonBody.Options);
+        json.ResetWrittenCount();
         // Grow the buffer to the base64 size of a large value in one step, instead of by doubling.
         if (withValues && e.Value is { Bytes.Length: > ApiLimits.KeptBuffer and var length })
-            _json.GetSpan(ApiLimits.EventOverhead + (length / 3 * 4));
-        _writer.Reset();
-        _writer.WriteStartObject();
+            json.GetSpan(ApiLimits.EventOverhead + (length / 3 * 4));
+        writer.Reset();
+        writer.WriteStartObject();
         if (e.Key is { } key)
         {
-            _writer.WriteString("key"u8, key.Text);
-            _writer.WriteNumber("revision"u8, e.Revision);
-            if (e.Previous != 0) _writer.WriteNumber("previous"u8, e.Previous);
-            if (e.Time is { } time) _writer.WriteString("time"u8, time.UtcDateTime);
-            if (e.Value is { } value) WriteValue(value, withValues);
-            if (e.ExpiresAt is { } expires) _writer.WriteString("expiresAt"u8, expires.UtcDateTime);
+            writer.WriteString("key"u8, key.Text);
+            writer.WriteNumber("revision"u8, e.Revision);
+            if (e.Previous != 0) writer.WriteNumber("previous"u8, e.Previous);
+            if (e.Time is { } time) writer.WriteString("time"u8, time.UtcDateTime);
+            if (withValues && e.Value is { } value) ValueJson.Write(writer, value);
+            if (e.ExpiresAt is { } expires) writer.WriteString("expiresAt"u8, expires.UtcDateTime);
         }
-        if (e.Kind == WatchKind.Clear) _writer.WriteNumber("epoch"u8, e.Revision);
-        if (e.Reason is { } reason) _writer.WriteString("reason"u8, reason);
-        _writer.WriteEndObject();
-        _writer.Flush();
-        return _json.WrittenSpan;
-    }
-
-    private void WriteValue(Value value, bool withValues)
-    {
-        if (!withValues) return;
-        ValueJson.Write(_writer, value);
+        if (e.Kind == WatchKind.Clear) writer.WriteNumber("epoch"u8, e.Revision);
+        if (e.Reason is { } reason) writer.WriteString("reason"u8, reason);
+        writer.WriteEndObject();
+        writer.Flush();
+        return json.WrittenSpan;
     }
 
     private static ReadOnlySpan<byte> NameOf(WatchKind kind) => kind switch

@@ -51,26 +51,26 @@ internal sealed class WatchEndpoint(StoreEngine engine, Gate gate, WatchMemory m
         using var watching = CancellationTokenSource.CreateLinkedTokenSource(ended);
         var all = events.GetAsyncEnumerator(watching.Token);
         var next = Task.FromResult(true);
+        var unsent = new UnsentEvents(engine.Admission.Connections);
         try
         {
-            using var stream = new EventStream();
-            for (var unsent = 0; ;)
+            while (true)
             {
                 next = all.MoveNextAsync().AsTask();
-                if (!next.IsCompleted || unsent > ApiLimits.EventBytes)
+                if (!next.IsCompleted || unsent.IsFull)
                 {
                     await SlowClients.FlushAsync(context, ended); // the first time, it shows that the watch is open
-                    unsent = 0;
+                    unsent.Clear();
                 }
                 if (!await ArrivesAsync(next, context, ended)) return;
-                var bytes = withValues ? all.Current.Value?.Bytes.Length ?? 0 : 0;
-                unsent += ApiLimits.EventOverhead + bytes;
-                if (bytes <= EngineLimits.SmallValue) stream.Write(response.BodyWriter, all.Current, withValues);
-                else if (!await TrySendLargeAsync(context, stream, all.Current, ended)) return;
+                if (unsent.TryAdd(all.Current, withValues))
+                    EventStream.Write(response.BodyWriter, all.Current, withValues);
+                else if (!await TrySendLargeAsync(context, all.Current, ended)) return;
             }
         }
         finally
         {
+            unsent.Clear();
             await watching.CancelAsync();
             await ((Task)next).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await all.DisposeAsync();
@@ -79,12 +79,11 @@ internal sealed class WatchEndpoint(StoreEngine engine, Gate gate, WatchMemory m
 
     /// <summary>Sends an event with a large value, once there is memory for it.</summary>
     /// <returns>False if too many values wait to be sent: the answer ends, and the client can resume.</returns>
-    private async Task<bool> TrySendLargeAsync(
-        HttpContext context, EventStream stream, WatchEvent e, CancellationToken ended)
+    private async Task<bool> TrySendLargeAsync(HttpContext context, WatchEvent e, CancellationToken ended)
     {
         using var share = await memory.TakeAsync(e.Value!, context.Abort, ended);
         if (share is null) return false;
-        stream.Write(context.Response.BodyWriter, e, withValues: true);
+        EventStream.Write(context.Response.BodyWriter, e, withValues: true);
         await SlowClients.FlushAsync(context, ended);
         return true;
     }

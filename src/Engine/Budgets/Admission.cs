@@ -19,7 +19,11 @@ public sealed class Admission : IDisposable
     private readonly PartitionedRateLimiter<IPAddress>? _rates;
     private readonly WorkLimit _changes;
     private readonly Turns<bool> _large;
-    private long _bytes;
+    private readonly ByteBudget _memory;
+
+    /// <summary>The memory that calls hold while they wait for room in <see cref="_memory"/>.</summary>
+    private readonly ByteBudget _waiting;
+
     private long _served;
     private long _refused;
     private long _warnedAt;
@@ -29,6 +33,8 @@ public sealed class Admission : IDisposable
     public Admission(LimitOptions limits, TimeProvider clock)
     {
         (_limits, _clock, _changes, _large) = (limits, clock, new(clock), new(1, clock));
+        _memory = new(limits.MaxRequestBytes);
+        _waiting = new(limits.MaxRequestBytes / 2);
         Requests = new(limits);
         Listings = new(clock);
         if (_limits.MaxRequestsPerSecond > 0)
@@ -37,7 +43,16 @@ public sealed class Admission : IDisposable
     }
 
     /// <summary>The memory, in bytes, that requests in progress have reserved.</summary>
-    public long Bytes => Interlocked.Read(ref _bytes);
+    public long Bytes => _memory.Used;
+
+    /// <summary>
+    /// The memory that connections hold outside of admitted requests: long HTTP headers, responses that are exempt from
+    /// admission, and unsent watch events. Its limit grows with the heap, so that only a flood can reach it.
+    /// </summary>
+    public ByteBudget Connections { get; } = new(MemoryLimit.HeapBytes / 16);
+
+    /// <summary>The memory of the working copies that edits make of keys. Its limit grows with the heap too.</summary>
+    public ByteBudget Drafts { get; } = new(MemoryLimit.HeapBytes / 12);
 
     /// <summary>Client requests so far, admitted or not, excluding those that only monitor the node.</summary>
     public long Served => Interlocked.Read(ref _served);
@@ -148,17 +163,12 @@ public sealed class Admission : IDisposable
     internal Turns<bool>.Turn EnterLarge(bool mayWrite) =>
         _large.Enter([mayWrite], (long)EngineLimits.BatchTime.TotalMilliseconds);
 
-    /// <summary>Charges bytes to the memory budget even beyond its limit, because they are already allocated.</summary>
-    public void Take(long bytes) => Interlocked.Add(ref _bytes, bytes);
+    /// <inheritdoc cref="ByteBudget.Take"/>
+    public void Take(long bytes) => _memory.Take(bytes);
 
-    public void Return(long bytes) => Interlocked.Add(ref _bytes, -bytes);
+    public void Return(long bytes) => _memory.Return(bytes);
 
-    public bool TryTake(long bytes)
-    {
-        if (Interlocked.Add(ref _bytes, bytes) <= _limits.MaxRequestBytes) return true;
-        Interlocked.Add(ref _bytes, -bytes);
-        return false;
-    }
+    public bool TryTake(long bytes) => _memory.TryTake(bytes);
 
     /// <summary>Runs a large batch of writes. Its concurrency shrinks as more such batches are running.</summary>
     /// <param name="run">Runs the batch. Its argument is the allowed concurrency.</param>
@@ -181,8 +191,7 @@ public sealed class Admission : IDisposable
     /// are running.
     /// </summary>
     public bool IsScarce(bool isListing) =>
-        Bytes > _limits.MaxRequestBytes / 2
-        || (isListing && Listings.Running > EngineLimits.ParallelLists * MemoryLimit.Share / 2);
+        _memory.IsScarce || (isListing && Listings.Running > EngineLimits.ParallelLists * MemoryLimit.Share / 2);
 
     /// <summary>
     /// How long a client may take to receive the next <see cref="EngineLimits.SentAtATime"/> bytes of a response.
@@ -205,6 +214,18 @@ public sealed class Admission : IDisposable
             await Task.Delay(FirstPause + (waited / 4), _clock);
         }
         return true;
+    }
+
+    /// <inheritdoc cref="WaitForRoomAsync(Func{bool})"/>
+    /// <param name="heldBytes">
+    /// The uncharged memory that the caller holds meanwhile. If waiting calls hold too much, this one does not wait.
+    /// </param>
+    public async ValueTask<bool> WaitForRoomAsync(Func<bool> tryTake, long heldBytes)
+    {
+        if (!_waiting.TryTake(heldBytes)) return false;
+        var hasRoom = await WaitForRoomAsync(tryTake);
+        _waiting.Return(heldBytes);
+        return hasRoom;
     }
 
     /// <inheritdoc cref="WorkLimit.Measured"/>

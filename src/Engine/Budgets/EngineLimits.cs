@@ -29,6 +29,12 @@ public static class EngineLimits
     public const int SmallValue = 16 * 1024;
 
     /// <summary>
+    /// The output, in bytes, that any connection may hold without charging a budget. It is small, because it is
+    /// multiplied by the connection limit.
+    /// </summary>
+    public const int FreeOutput = 2 * 1024;
+
+    /// <summary>
     /// The bounds, in seconds, of the time that a client gets to receive <see cref="SentAtATime"/> bytes, whatever
     /// minimum rate is configured. They ensure that a client that stops reading is disconnected within a minute.
     /// </summary>

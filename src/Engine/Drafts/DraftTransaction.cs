@@ -28,19 +28,26 @@ public static class DraftTransaction
         Sharing sharing = Sharing.Usual, bool limitsItsAnswer = false)
     {
         Result<WriteResult>? failure = null;
+        using var memory = new DraftMemory(engine);
         var plan = new TransactionPlan(keys, mayWrite, DecideAsync)
         {
             Sharing = sharing,
             LimitsItsAnswer = limitsItsAnswer,
         };
-        var ended = await engine.TransactAsync(caller, plan, CancellationToken.None);
-        return ended.Value is WriteResult.Committed ? failure ?? ended : ended;
+        while (true)
+        {
+            var ended = await engine.TransactAsync(caller, plan, CancellationToken.None);
+            if (ended.Value is not WriteResult.Committed) return ended;
+            if (!memory.IsRefused || !await memory.WaitForMoreAsync()) return failure ?? ended;
+        }
 
         async ValueTask<TransactionDecision> DecideAsync(IReadOnlyList<KeyState> found, UnixTime now)
         {
             failure = null;
             var (states, bytes) = (new KeyStates(found, now), 0L);
-            var drafts = found.Select(key => new KeyDraft(engine, caller, key.Found) { Grows = Count }).ToArray();
+            KeyDraft[] drafts =
+                [.. found.Select(key => new KeyDraft(engine, caller, key.Found) { Grows = Count, Memory = memory })];
+            memory.Begin();
             try
             {
                 if (await apply(drafts, [.. found.Select(key => key.Version)])) failure = Store(drafts, states);
@@ -49,7 +56,14 @@ public static class DraftTransaction
             {
                 failure = TransactionPlan.TooMuchWritten;
             }
-            return failure is null ? new(states.Updates) : TransactionDecision.None;
+            catch (NoDraftMemoryException)
+            {
+                failure = new Refusal.Overloaded();
+            }
+            foreach (var draft in drafts) draft.Discard();
+            if (failure is null) return new(states.Updates);
+            memory.Keep(0);
+            return TransactionDecision.None;
 
             void Count(long more)
             {
@@ -70,6 +84,7 @@ public static class DraftTransaction
                     return TransactionPlan.TooMuchWritten;
                 states.Apply(i, change.Value);
             }
+            memory.Keep(bytes);
             return default;
         }
     }

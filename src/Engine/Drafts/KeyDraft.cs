@@ -36,10 +36,29 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
     /// <summary>The estimated memory for one collection member, excluding its text, which copies may share.</summary>
     private const int MemberBytes = 16;
 
+    /// <summary>The estimated memory for each string of a parsed collection, excluding its text.</summary>
+    private const int ParsedStringBytes = 64;
+
+    /// <summary>The revision that was read; null if the key did not exist.</summary>
+    private readonly long? _revision = found?.Revision;
+
     private Value? _value = found?.Value;
 
     /// <summary>The collection, parsed from the value on demand. Once it is modified, <c>_value</c> is null.</summary>
     private object? _collection;
+
+    /// <summary>
+    /// The array that holds the string, while nothing outside this copy refers to it; otherwise null. It may be
+    /// modified in place, and is zero after the string's end.
+    /// </summary>
+    private byte[]? _exclusive;
+
+    /// <summary>
+    /// Whether the string was edited as bytes, and its media type is still to be chosen. That takes a scan of the whole
+    /// string, so it is not done for each edit.
+    /// </summary>
+    private bool _isUntyped;
+
     private bool _isRewritten;
     private bool _dropsHistory;
 
@@ -53,7 +72,10 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
     public KeyExpiry Expiry { get; private set; } = new(found?.ExpiresAt?.ToUnixTimeMilliseconds() ?? 0);
 
     /// <summary>The key's string value; null if the key does not exist.</summary>
-    public Value? String => Is(ValueKind.String) ? _value : null;
+    public Value? String => Is(ValueKind.String) ? Share() : null;
+
+    /// <summary>The bytes of the key's string value, valid until the next edit; empty if the key is absent.</summary>
+    public ReadOnlySpan<byte> Bytes => Is(ValueKind.String) ? _value!.Bytes.Span : default;
 
     /// <summary>
     /// The key's value, parsed as an editable Redis collection whose strings are encoded by
@@ -72,7 +94,7 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
 
     /// <summary>The value as it would be stored. The key must exist.</summary>
     public (ReadOnlyMemory<byte> Bytes, string Type) Encoded =>
-        _value is null ? CollectionJson.Write(_collection!) : (_value.Bytes, _value.ContentType);
+        Share() is { } value ? (value.Bytes, value.ContentType) : CollectionJson.Write(_collection!);
 
     internal int Edits { get; private set; }
 
@@ -81,6 +103,9 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
     /// all edits.
     /// </summary>
     internal Action<long>? Grows { get; init; }
+
+    /// <summary>The memory that this copy draws on. It too may throw to abort all edits.</summary>
+    internal DraftMemory? Memory { get; init; }
 
     /// <summary>
     /// Wraps bytes as a value: plain text if they are valid UTF-8, so that HTTP and .NET clients see text, and
@@ -115,18 +140,44 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
 
     /// <summary>Adds to the key's integer value.</summary>
     /// <returns>The result that the store would return for the same change, but without a revision.</returns>
-    public WriteResult Increment(long by) =>
-        Compute(OperationTable.Increment.NewChange(by: by), String, value => value);
+    public WriteResult Increment(long by) => Compute(OperationTable.Increment.NewChange(by: by), String);
 
     /// <summary>Appends to the key's string value.</summary>
     /// <inheritdoc cref="Increment" path="/returns"/>
     public WriteResult Append(Value end)
     {
-        var asBytes = caller.Rules.IgnoresMediaTypes;
-        var append = OperationTable.Append.NewChange(value: Seen(end)).LimitedTo(engine.MaxValueBytes(caller));
-        return Compute(append, Seen(String), joined => asBytes ? StringOf(joined.Bytes) : joined);
+        var limit = engine.MaxValueBytes(caller);
+        if (!caller.Rules.IgnoresMediaTypes) return Compute(AppendOf(end), String);
+        // Appending in place keeps the array exclusive, for the next overwrite.
+        if (_exclusive is not null && Bytes.Length + end.Bytes.Length <= limit)
+            return new WriteResult.Committed(0, false, Overwrite(Bytes.Length, end.Bytes.Span));
+        var result = Compute(
+            AppendOf(new(end.Bytes, Value.Binary)), Is(ValueKind.String) ? new(_value!.Bytes, Value.Binary) : null);
+        _isUntyped |= result is WriteResult.Committed;
+        return result;
 
-        Value? Seen(Value? value) => asBytes && value is not null ? new(value.Bytes, Value.Binary) : value;
+        Change AppendOf(Value value) => OperationTable.Append.NewChange(value: value).LimitedTo(limit);
+    }
+
+    /// <summary>Overwrites a part of the key's string value, padding it with zeros up to the offset.</summary>
+    /// <returns>The new length.</returns>
+    public int Overwrite(long offset, ReadOnlySpan<byte> part)
+    {
+        var before = Bytes;
+        var end = long.CreateSaturating((Int128)offset + part.Length);
+        if (engine.RefusalOfLength(caller, Math.Max(before.Length, end)) is { } refusal)
+            throw new DraftException(refusal);
+        var (length, bytes) = ((int)Math.Max(before.Length, end), _exclusive);
+        if (bytes is null || bytes.Length < length)
+        {
+            GrowTo(length);
+            bytes = new byte[bytes is null ? length : Math.Min(length + (length / 8), Limits.ValueBytes)];
+            before.CopyTo(bytes);
+        }
+        Replace(ValueKind.String, new(bytes.AsMemory(0, length), Value.Binary), null);
+        part.CopyTo(bytes.AsSpan((int)offset));
+        (_exclusive, _isUntyped) = (bytes, true);
+        return length;
     }
 
     /// <summary>Records that the collection was modified. If it is now empty, the key is deleted.</summary>
@@ -140,7 +191,7 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
     public void CopyFrom(KeyDraft other)
     {
         var members = other is { Exists: true, _value: null } ? other.MembersOf(other.Kind) : 0;
-        Replace(other.Kind, other._value, other.CopyOfCollection(), members);
+        Replace(other.Kind, other.Share(), other.CopyOfCollection(), members);
         Expiry = other.Expiry;
     }
 
@@ -148,8 +199,12 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
     /// <returns>An action that undoes all later edits. It may be called only once.</returns>
     public Action Checkpoint()
     {
-        var saved = (Kind, _value, CopyOfCollection(), _isRewritten, _dropsHistory, Edits, Expiry);
-        return () => (Kind, _value, _collection, _isRewritten, _dropsHistory, Edits, Expiry) = saved;
+        var saved = (Kind, Share(), CopyOfCollection(), _isRewritten, _dropsHistory, Edits, Expiry);
+        return () =>
+        {
+            (Kind, _value, _collection, _isRewritten, _dropsHistory, Edits, Expiry) = saved;
+            (_exclusive, _isUntyped) = (null, false);
+        };
     }
 
     public void Expire(KeyExpiry expiry)
@@ -162,24 +217,35 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
     internal Result<Change?> ToChange()
     {
         if (Edits == 0) return (Change?)null;
-        var unchanged = found is null ? Condition.Absent : Condition.At(found.Revision);
+        var unchanged = _revision is { } revision ? Condition.At(revision) : Condition.Absent;
         var options = _dropsHistory ? new() { DropsHistory = true } : ChangeOptions.None;
         // Even a key that was created and deleted again gets a revision, or a WATCH would miss that it has existed.
         if (!Exists) return new Change(engine.Ids.Next(), null, unchanged) { Options = options };
-        if (!_isRewritten) return Expiry.On(Change.Touch(engine.Ids.Next(), 0, found!.Revision));
+        if (!_isRewritten) return Expiry.On(Change.Touch(engine.Ids.Next(), 0, _revision!.Value));
         var (bytes, type) = Encoded;
         if (engine.MaxValueBytes(caller) is var limit && bytes.Length > limit)
             return new Refusal.CollectionTooLong(Kind, bytes.Length, limit);
         return Expiry.On(Change.Set(engine.Ids.Next(), new(bytes, type), unchanged)) with { Options = options };
     }
 
+    /// <summary>Frees the memory of a copy that is no longer used, but that its callers may still refer to.</summary>
+    internal void Discard() => (Kind, _value, _collection, _exclusive) = (ValueKind.None, null, null, null);
+
     /// <summary>Applies a change to this working copy, by the same rules as the store would.</summary>
-    private WriteResult Compute(Change change, Value? current, Func<Value, Value> stored)
+    private WriteResult Compute(Change change, Value? current)
     {
         var update = ChangeRules.Apply(change, Entry.Unwritten(0, 0) with { Value = current });
         if (update.Refusal is { } refusal) return refusal;
-        Replace(ValueKind.String, stored(update.Value!), null);
+        Replace(ValueKind.String, update.Value, null);
         return new WriteResult.Committed(0, current is null, update.Number);
+    }
+
+    /// <summary>Returns the value for use outside this copy. Later edits leave it unchanged.</summary>
+    private Value? Share()
+    {
+        if (_isUntyped) _value = StringOf(_value!.Bytes);
+        (_exclusive, _isUntyped) = (null, false);
+        return _value;
     }
 
     /// <summary>Checks the type of the value, and throws if the key holds another type.</summary>
@@ -190,7 +256,11 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
     private T Collection<T>(ValueKind kind, Func<Value, T> read) where T : class, new()
     {
         var exists = Is(kind);
-        return _collection as T ?? (T)(_collection = exists ? read(_value!) : new T());
+        if (_collection is T parsed) return parsed;
+        if (!exists) return (T)(_collection = new T());
+        var json = _value!.Bytes.Span;
+        Memory?.Take((sizeof(char) * json.Length) + (json.Count((byte)'"') / 2 * ParsedStringBytes));
+        return (T)(_collection = read(_value));
     }
 
     /// <returns>
@@ -215,8 +285,16 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
 
     private void Replace(ValueKind kind, Value? value, object? collection, long members = 0)
     {
-        var peak = Math.Max(_peakBytes, value?.Bytes.Length ?? (members * MemberBytes));
-        Grows?.Invoke(peak - _peakBytes);
-        (Kind, _value, _collection, _isRewritten, Edits, _peakBytes) = (kind, value, collection, true, Edits + 1, peak);
+        GrowTo(value?.Bytes.Length ?? (members * MemberBytes));
+        (Kind, _value, _collection, _isRewritten, Edits) = (kind, value, collection, true, Edits + 1);
+        (_exclusive, _isUntyped) = (null, false);
+    }
+
+    private void GrowTo(long bytes)
+    {
+        if (bytes <= _peakBytes) return;
+        Grows?.Invoke(bytes - _peakBytes);
+        Memory?.Take(bytes - _peakBytes);
+        _peakBytes = bytes;
     }
 }

@@ -36,7 +36,9 @@ public sealed class KeyEditor(StoreEngine engine)
     private readonly Lanes<Key, Edit> _lanes = new((edits, _) => edits.Count < EngineLimits.EditsTogether);
 
     /// <summary>Reads a key, applies an edit to a working copy, and stores the result atomically.</summary>
-    /// <param name="apply">The edit. It may be called again with a newer copy, and must not throw.</param>
+    /// <param name="apply">
+    /// The edit. It may be called again with a newer copy. It must not throw, except for letting the copy abort it.
+    /// </param>
     /// <param name="mayWrite">False if the callback only inspects the key, which then costs a single read.</param>
     /// <param name="isSlow">
     /// True if the edit may take long. Its transaction is then not grouped with others, whose keys it would keep
@@ -61,15 +63,39 @@ public sealed class KeyEditor(StoreEngine engine)
     private static async ValueTask<Result<WriteResult>> CompareAndSetAsync(
         StoreEngine engine, Caller caller, Key key, Action<KeyDraft> apply)
     {
-        var read = await engine.GetAsync(caller, key, Consistency.Linearizable, CancellationToken.None);
-        if (read.Refusal is { } noRead) return noRead;
-        if (read.Value is ReadResult.Unavailable(var reason)) return new WriteResult.NotApplied(reason);
-        var draft = new KeyDraft(engine, caller, read.Value as ReadResult.Found);
-        apply(draft);
-        var change = draft.ToChange();
-        return change.Refusal is { } tooLong ? tooLong
-            : change.Value is null ? Unaltered
-            : await engine.ChangeAsync(caller, key, change.Value, CancellationToken.None);
+        using var memory = new DraftMemory(engine);
+        while (true)
+        {
+            var read = await engine.GetAsync(caller, key, Consistency.Linearizable, CancellationToken.None);
+            if (read.Refusal is { } noRead) return noRead;
+            if (read.Value is ReadResult.Unavailable(var reason)) return new WriteResult.NotApplied(reason);
+            var change = ChangeOf(new(engine, caller, read.Value as ReadResult.Found) { Memory = memory }, apply);
+            if (change.Refusal is null && change.Value is null) return Unaltered;
+            if (change.Refusal is null) return await engine.ChangeAsync(caller, key, change.Value!, default);
+            if (!memory.IsRefused) return change.Refusal;
+            if (!await memory.WaitForMoreAsync()) return new Refusal.Overloaded();
+        }
+    }
+
+    /// <summary>Applies an edit, and keeps only the memory of the change that stores it.</summary>
+    private static Result<Change?> ChangeOf(KeyDraft draft, Action<KeyDraft> apply)
+    {
+        try
+        {
+            draft.Memory!.Begin();
+            apply(draft);
+            var change = draft.ToChange();
+            draft.Memory.Keep(change.Value?.Value?.Bytes.Length ?? 0);
+            return change;
+        }
+        catch (NoDraftMemoryException)
+        {
+            return new Refusal.Overloaded();
+        }
+        finally
+        {
+            draft.Discard();
+        }
     }
 
     /// <summary>

@@ -25,6 +25,13 @@ internal static class InlineRequest
         return [.. words];
     }
 
+    /// <summary>Returns the first word of an unfinished line, without its quotes.</summary>
+    public static byte[] NameOf(ReadOnlySpan<byte> begin)
+    {
+        begin = begin.TrimStart(Spaces);
+        return begin[..(begin.IndexOfAny(Spaces) is >= 0 and var end ? end : begin.Length)].Trim("\"'"u8).ToArray();
+    }
+
     private static ReadOnlySpan<byte> Spaces => " \t\r\v\f"u8;
 
     /// <returns>What follows the closing quote.</returns>

@@ -23,6 +23,17 @@ internal static class RedisLimits
     /// </summary>
     public const int LargeWindow = 4;
 
+    /// <summary>The estimated memory of a command that is queued or running, excluding arguments and keys.</summary>
+    public const int CallBytes = 256;
+
+    /// <summary>The estimated memory of a place in a connection's queue of replies, excluding the reply.</summary>
+    public const int SlotBytes = 192;
+
+    /// <summary>
+    /// The largest reply that needs no reservation. It is about what its command was charged, which it replaces.
+    /// </summary>
+    public const int FreeReplyBytes = 512;
+
     /// <summary>The most keys of one command that are read or changed concurrently.</summary>
     public const int ParallelKeys = 32;
 

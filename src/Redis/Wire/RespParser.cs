@@ -50,10 +50,10 @@ internal sealed class RespParser(int longestArgument, int longestRequest)
     public bool IsAnonymous { get; set; }
 
     /// <summary>Whether a part of a request has been consumed.</summary>
-    public bool IsInRequest => _missing > 0;
+    public bool IsInRequest => _missing > 0 || _refusal is not null;
 
     /// <summary>The memory that the unfinished request holds, with the bytes that were left unconsumed.</summary>
-    public long Holds(long unconsumed) => _refusal is null && _bulk != NoBulk ? _size + unconsumed : _size;
+    public long Holds(long unconsumed) => _refusal is null ? _size + unconsumed : 0;
 
     /// <summary>Drops the unfinished request: its rest is skipped as it arrives.</summary>
     public void Refuse(CommandException why)
@@ -88,6 +88,11 @@ internal sealed class RespParser(int longestArgument, int longestRequest)
         while (_missing == 0)
         {
             if (!reader.TryPeek(out var first)) return false;
+            if (_refusal is not null && (first != '*' || _refusedName is not null))
+            {
+                if (!TrySkipLine(ref reader)) return false;
+                break;
+            }
             if (first == '*')
             {
                 if (!TryReadCount(ref reader)) return false;
@@ -160,10 +165,22 @@ internal sealed class RespParser(int longestArgument, int longestRequest)
         return true;
     }
 
-    private static bool TryReadLine(ref SequenceReader<byte> reader, string tooLong, out ReadOnlySpan<byte> line)
+    /// <summary>Skips an inline request that was refused, as far as it has arrived.</summary>
+    private bool TrySkipLine(ref SequenceReader<byte> reader)
+    {
+        _refusedName ??= InlineRequest.NameOf(
+            reader.UnreadSequence.Slice(0, Math.Min(reader.Remaining, RedisLimits.NameBytes)).ToArray());
+        if (reader.TryAdvanceTo((byte)'\n')) return true;
+        reader.AdvanceToEnd();
+        return false;
+    }
+
+    private bool TryReadLine(ref SequenceReader<byte> reader, string tooLong, out ReadOnlySpan<byte> line)
     {
         var isComplete = reader.TryReadTo(out line, (byte)'\n');
-        return (isComplete ? line.Length : reader.Remaining) <= LongestLine
+        // A refused request must not hold memory. Its lines are only lengths, which are short if they are valid.
+        var longest = _refusal is null ? LongestLine : RedisLimits.NameBytes;
+        return (isComplete ? line.Length : reader.Remaining) <= longest
             ? isComplete
             : throw new RespException(tooLong);
     }

@@ -23,10 +23,10 @@ internal sealed class CoalescedReads(
 
     private const long MaxKeptBytes = 32 * 1024 * 1024;
 
-    /// <summary>The most concurrent reads, so that watchers leave capacity for clients.</summary>
+    /// <summary>The most concurrent reads, so that watchers leave capacity and memory for clients.</summary>
     private const int Parallel = 64;
 
-    private readonly SemaphoreSlim _free = new(Parallel);
+    private readonly SemaphoreSlim _free = new((int)(Parallel * MemoryLimit.Share));
     private readonly Lock _gate = new();
     private readonly Dictionary<Key, SharedRead> _reads = [];
     private readonly Queue<(Key Key, SharedRead Read)> _kept = new();
@@ -41,6 +41,9 @@ internal sealed class CoalescedReads(
             lock (_gate) return _ticket;
         }
     }
+
+    /// <summary>The queue in which watchers wait to resume after a read; null if they resume immediately.</summary>
+    public WatcherTurns? Turns { get; init; }
 
     /// <summary>Reads a key's chosen entry, sharing another watcher's read if that started late enough.</summary>
     /// <param name="change">The read must start after the replica assigned this change number.</param>
@@ -83,15 +86,17 @@ internal sealed class CoalescedReads(
         try
         {
             await _free.WaitAsync(stop);
+            Entry? entry = null;
             try
             {
-                var entry = await readKey(key, stop);
+                entry = await readKey(key, stop);
                 Keep(key, shared, entry?.Bytes ?? 0);
                 return entry;
             }
             finally
             {
-                _free.Release();
+                if (entry?.Bytes > FeedFollower.SmallEntry && Turns is { } turns) _ = ReleaseInTurnAsync(turns);
+                else _free.Release();
             }
         }
         catch
@@ -99,6 +104,15 @@ internal sealed class CoalescedReads(
             Forget(key, shared);
             throw;
         }
+    }
+
+    /// <summary>
+    /// Counts a read as running until its watchers resume. They hold its entry meanwhile, and no budget covers that.
+    /// </summary>
+    private async Task ReleaseInTurnAsync(WatcherTurns turns)
+    {
+        await turns.NextAsync();
+        if (!stop.IsCancellationRequested) _free.Release();
     }
 
     private void Keep(Key key, SharedRead shared, long bytes)

@@ -18,7 +18,7 @@ internal sealed record WatchContext(
     /// <summary>
     /// Limits how many snapshot pages are read concurrently. Each may hold a large entry until a peer confirms it.
     /// </summary>
-    public SemaphoreSlim Pages { get; } = new(32);
+    public SemaphoreSlim Pages { get; } = new((int)(32 * MemoryLimit.Share));
 
     /// <summary>Reads a key. Thousands of watchers may share the read, so they resume in batches (rule R155).</summary>
     /// <inheritdoc cref="CoalescedReads.ReadAsync" path="/param"/>

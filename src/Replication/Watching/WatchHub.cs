@@ -42,7 +42,7 @@ public sealed class WatchHub : IWatchable, IDisposable
         (_replica, _cluster, _configuration) = (replica, cluster, configuration);
         _isStalled = isStalled;
         var settling = new SettlingReader(operations.Keys, replica, cluster);
-        _reads = new(settling.RunAsync, () => replica.Store.LastChange, _stop.Token);
+        _reads = new(settling.RunAsync, () => replica.Store.LastChange, _stop.Token) { Turns = _turns };
         var peers = new PeerFeeds(replica.Store, cluster, settling, _reads, _stop.Token);
         _context = new(replica, cluster, NewFeed(), peers, _reads, operations.Lister, _turns);
     }

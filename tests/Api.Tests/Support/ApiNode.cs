@@ -40,6 +40,7 @@ public sealed class ApiNode : IAsyncDisposable
             View = view,
             Control = control ?? new ScriptedControl(),
             Hosts = hosts,
+            Listen = KeyValueApi.MeterHeaders,
             Intercept = node.CountAsync,
             Configure = builder =>
             {

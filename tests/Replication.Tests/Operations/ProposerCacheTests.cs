@@ -72,6 +72,18 @@ public sealed class ProposerCacheTests : IDisposable
     }
 
     [Fact]
+    public async Task An_evicted_key_frees_its_large_value_before_its_grain_ends()
+    {
+        var grain = new Activation();
+        var activeKey = _cache.Attach(Key.From("k"), grain);
+        await SetAsync("k", new('x', 2 * ProposerCache.EntryBytes));
+        Assert.True(activeKey.HeldBytes > ProposerCache.EntryBytes);
+        for (var i = 0; i < 100; i++) _cache.Attach(Key.From($"k{i}"), new Activation());
+        Assert.Equal((true, 0), (grain.IsEvicted, activeKey.HeldBytes));
+        Assert.Equal(new WriteResult.Committed(2, false), (await SetAsync("k", "b")).Result);
+    }
+
+    [Fact]
     public async Task A_bulk_change_leaves_no_entry()
     {
         var bulk = _bench.Set("a") with { Options = ChangeOptions.Bulk };

@@ -19,6 +19,11 @@ internal sealed class ChannelHub
 
     private readonly PeerPorts _peers;
     private readonly Admission _admission;
+    private readonly LimitOptions _limits;
+
+    /// <summary>The memory of the messages that wait in subscribers' queues.</summary>
+    private readonly ByteBudget _unsent;
+
     private readonly Lock _gate = new();
     private readonly Dictionary<Topic, HashSet<Subscription>> _byTopic = [];
     private readonly HashSet<Subscription> _patterns = [];
@@ -30,14 +35,22 @@ internal sealed class ChannelHub
     public ChannelHub(PeerPorts peers, StoreEngine engine)
     {
         (_peers, _admission) = (peers, engine.Admission);
+        _limits = engine.Options;
+        _unsent = new(engine.Options.MaxWatchBytes);
         foreach (var (question, kind) in new[] { (Publish, TopicKind.Channel), (ShardPublish, TopicKind.Shard) })
-            peers.Answer(question, async said => [Text(await DeliverAsync(new(said[0], kind), Bytes(said[1])))]);
+            peers.Answer(question, said => DeliverForPeerAsync(new(said[0], kind), said[1]));
         peers.Answer(Topics, asked => Task.Run(() => OwnTopics(asked[0], asked[1..])));
     }
 
     public event Action<Topic>? Subscribed;
 
     public bool HasSubscribers => Volatile.Read(ref _bytes) > 0;
+
+    /// <summary>
+    /// Whether so many messages await delivery that none may be delayed. This node's publishers, whose messages are
+    /// charged twice, cannot cause it. Those at other nodes can, because they stop waiting after a timeout.
+    /// </summary>
+    private bool IsOverrun => _admission.Bytes > 2 * _limits.MaxRequestBytes;
 
     /// <summary>
     /// Whether the caller may use channels with this prefix. A channel is authorized like a key of the same name in
@@ -115,7 +128,7 @@ internal sealed class ChannelHub
             }
             catch (CommandException)
             {
-                _ = Task.Run(subscription.Session.Connection.Abort); // its pattern is too costly
+                _ = Task.Run(() => subscription.Session.DropSubscriber("its pattern takes too many steps to match"));
                 return false;
             }
         }
@@ -167,23 +180,81 @@ internal sealed class ChannelHub
     {
         // Yields, so that no subscriber is served under the lock or on the thread of a peer's stream.
         await earlier.ConfigureAwait(ConfigureAwaitOptions.ForceYielding | ConfigureAwaitOptions.SuppressThrowing);
+        var subscribers = SubscribersOf(channel);
+        await MakeRoomAsync(subscribers);
         _admission.Return(message.Length);
         var (count, name, bytes) = (0, channel.Prefix, channel.Bytes);
-        foreach (var subscription in SubscribersOf(channel))
+        var (shared, pushes) = (new SharedMessage(_unsent), new Dictionary<Topic, RespReply>());
+        shared.Hold();
+        shared.Add(message.Length);
+        foreach (var subscription in subscribers)
         {
             var session = subscription.Session;
+            if (session.IsDropped) continue;
             try
             {
                 if (!Allows(await session.CallerAsync(), Role.Read, name) && !isForEveryone) continue;
-                var push = subscription.Topic.Push(bytes, message);
-                if (session.Pushes.TryPush(push, session.IsResp3, subscription.Ended)) count++;
-                else session.Connection.Abort(); // it does not read, and must learn that it has missed a message
             }
             catch (CommandException)
             {
-                session.Connection.Abort(); // its token is revoked, or cannot be checked
+                session.DropSubscriber("its token is revoked, or cannot be checked");
+                continue;
             }
+            session.Pushes.Push(PushOf(subscription.Topic), shared, session.IsResp3, subscription.Ended);
+            count++;
         }
+        shared.Release();
         return count;
+
+        RespReply PushOf(Topic topic)
+        {
+            if (pushes.TryGetValue(topic, out var push)) return push;
+            push = pushes[topic] = topic.Push(bytes, message);
+            shared.Add(push.Size - message.Length);
+            return push;
+        }
+    }
+
+    private async Task<string[]> DeliverForPeerAsync(Topic channel, string message)
+    {
+        // Until it is answered, the peer's request is kept too, both as bytes and as UTF-16.
+        var held = 3L * message.Length;
+        _admission.Take(held);
+        try
+        {
+            return [Text(await DeliverAsync(channel, Bytes(message)))];
+        }
+        finally
+        {
+            _admission.Return(held);
+        }
+    }
+
+    /// <summary>
+    /// Delays a delivery, and with it the publishers, until its subscribers have room for it. Those that do not catch
+    /// up in time are disconnected.
+    /// </summary>
+    private async ValueTask MakeRoomAsync(List<Subscription> subscribers)
+    {
+        // The timeout restarts whenever one catches up, since it may be this node that is slow to serve them all.
+        while (Obstacles() is > 0 and var before && !IsOverrun)
+            if (!await _admission.WaitForRoomAsync(() => Obstacles() < before || IsOverrun))
+                break;
+        foreach (var subscription in subscribers.Where(IsFull))
+            subscription.Session.DropSubscriber("its unread messages exceed maxBatchAnswerBytes");
+        if (_unsent.IsExceeded) DropFurthestBehind();
+
+        int Obstacles() => subscribers.Count(IsFull) + (_unsent.IsExceeded ? 1 : 0);
+
+        bool IsFull(Subscription subscription) => subscription.Session.Pushes.Backlog >= _limits.MaxBatchAnswerBytes;
+    }
+
+    private void DropFurthestBehind()
+    {
+        RedisSession[] sessions;
+        lock (_gate) sessions = [.. _byTopic.Values.SelectMany(same => same).Select(one => one.Session).Distinct()];
+        var longest = sessions.Max(session => (long?)session.Pushes.Backlog) ?? 0;
+        foreach (var session in sessions.Where(session => session.Pushes.Backlog > longest / 2))
+            session.DropSubscriber("unread messages exceed maxWatchBytes, and it is among the furthest behind");
     }
 }

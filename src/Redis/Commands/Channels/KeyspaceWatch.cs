@@ -79,7 +79,8 @@ internal sealed partial class KeyspaceWatch(Subscription subscription, int datab
     private async Task RunAsync(IAsyncEnumerable<WatchEvent> events, TaskCompletionSource<bool> ready)
     {
         await DeliverAsync(events, ready).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!ready.TrySetResult(false) && !subscription.Ended.IsCancellationRequested) subscription.Session.Close();
+        if (ready.TrySetResult(false) || subscription.Ended.IsCancellationRequested) return;
+        subscription.Session.CloseSubscriber("its keyspace notifications were interrupted");
     }
 
     private async Task DeliverAsync(IAsyncEnumerable<WatchEvent> events, TaskCompletionSource<bool> ready)

@@ -21,6 +21,7 @@ internal sealed class RedisClients(IClusterView view, StoreEngine engine) : Back
     private readonly ConcurrentDictionary<RedisSession, bool> _open = new();
 
     private readonly TimeProvider _time = engine.Time;
+    private int _count;
     private long _accepted;
     private long _commands;
 
@@ -40,13 +41,29 @@ internal sealed class RedisClients(IClusterView view, StoreEngine engine) : Back
 
     public int CommandsPerSecond { get; private set; }
 
+    /// <summary>
+    /// The bytes that one connection may buffer while memory is scarce: all connections together get a quarter of the
+    /// budget.
+    /// </summary>
+    public int FairShare => (int)Math.Clamp(
+        engine.Options.MaxRequestBytes / 4 / Math.Max(Volatile.Read(ref _count), 1), EngineLimits.FreeOutput,
+        EngineLimits.SentAtATime);
+
     public long NextId() => Interlocked.Increment(ref _accepted);
 
     public void CountCommand() => Interlocked.Increment(ref _commands);
 
-    public void Add(RedisSession session) => _open[session] = false;
+    public void Add(RedisSession session)
+    {
+        _open[session] = false;
+        Interlocked.Increment(ref _count);
+    }
 
-    public void Remove(RedisSession session) => _open.TryRemove(session, out _);
+    public void Remove(RedisSession session)
+    {
+        _open.TryRemove(session, out _);
+        Interlocked.Decrement(ref _count);
+    }
 
     /// <summary>
     /// Whether to report this node as a primary. A client that is told "replica" remembers it and sends no writes, so

@@ -9,11 +9,14 @@ namespace OrleansKv.Redis.Commands;
 /// </summary>
 internal interface IPushes
 {
+    /// <summary>The size of the replies and messages that wait to be sent, in bytes.</summary>
+    long Backlog { get; }
+
     /// <summary>Queues a message, after waiting for the client to read enough of the earlier ones.</summary>
     Task PushAsync(RespReply message, bool isResp3, CancellationToken unwanted);
 
-    /// <returns>False if the message was not queued, because the client's output buffer is full.</returns>
-    bool TryPush(RespReply message, bool isResp3, CancellationToken unwanted);
+    /// <summary>Queues a published message, and holds its shared memory until it is sent.</summary>
+    void Push(RespReply message, SharedMessage shared, bool isResp3, CancellationToken unwanted);
 }
 
 /// <summary>The state of one connection. Its settings change only through commands that run alone.</summary>
@@ -37,8 +40,12 @@ internal sealed class RedisSession(
 
     private volatile Login? _login;
     private bool _hasFailedChange;
+    private bool _isDropped;
 
     public long Id { get; } = node.Clients.NextId();
+
+    /// <summary>Whether the connection is closing because it missed a message. It must get no later ones.</summary>
+    public bool IsDropped => Volatile.Read(ref _isDropped);
 
     public ConnectionContext Connection => connection;
 
@@ -96,6 +103,25 @@ internal sealed class RedisSession(
         (connection.RemoteEndPoint as IPEndPoint)?.Address;
 
     public void Close() => close();
+
+    /// <summary>
+    /// Logs why a subscriber may have missed a message, and closes its connection: the only sign of a loss that Redis
+    /// clients understand. Pending replies are still sent.
+    /// </summary>
+    /// <param name="reason">Completes the sentence "It was disconnected because".</param>
+    public void CloseSubscriber(string reason)
+    {
+        if (!Interlocked.Exchange(ref _isDropped, true))
+            Log.SubscriberDropped(node.Log, connection.RemoteEndPoint, reason);
+        close();
+    }
+
+    /// <summary>Like <see cref="CloseSubscriber"/>, but discards the pending replies.</summary>
+    public void DropSubscriber(string reason)
+    {
+        CloseSubscriber(reason);
+        connection.Abort();
+    }
 
     /// <summary>Counts a refusal, and remembers for WAIT that a valid change may not have been stored.</summary>
     /// <param name="call">Null if the request was dropped unread: it may have been a change.</param>

@@ -33,6 +33,9 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
     /// <summary>The size of the call's arguments; for an EXEC, of its commands.</summary>
     public long Bytes => Queued?.Bytes ?? arguments.Sum(argument => (long)argument.Length);
 
+    /// <summary>The estimated memory of the call and its keys, excluding the arguments.</summary>
+    public long Overhead => RedisLimits.CallBytes + SizeOf(Keys);
+
     /// <summary>The keys that the command names. Set by <see cref="Check"/>.</summary>
     public Key[] Keys { get; private set; } = [];
 
@@ -62,6 +65,14 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
     public IReplyMemory? Memory { get; set; }
 
     public byte[] this[int index] => arguments[index];
+
+    /// <summary>The estimated memory of keys, which are kept as UTF-16.</summary>
+    public static long SizeOf(Key[] keys)
+    {
+        var bytes = 0L;
+        foreach (var key in keys) bytes += 32 + (sizeof(char) * key.Text.Length);
+        return bytes;
+    }
 
     /// <summary>Decodes an argument as text, truncated for use in an error message.</summary>
     public static string Quote(ReadOnlySpan<byte> argument, int most = RedisLimits.NameBytes) =>
@@ -220,7 +231,7 @@ internal sealed class RedisCall(RedisNode node, RedisSession session, RedisComma
     /// </summary>
     /// <exception cref="CommandException">There is no room; the command may be run again.</exception>
     public RespReply Afford(RespReply reply) =>
-        reply.Size <= EngineLimits.SmallValue || Memory?.TryReserve(reply.Size) != false
+        reply.Size <= RedisLimits.FreeReplyBytes || Memory?.TryReserve(reply.Size) != false
             ? reply
             : throw CommandException.Overloaded;
 

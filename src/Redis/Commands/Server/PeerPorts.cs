@@ -23,8 +23,12 @@ internal sealed class PeerPorts(IPeerMessages messages)
             : []);
 
     /// <returns>The answers of the other nodes, by node name.</returns>
-    public async Task<Dictionary<string, string[]>> AskAsync(string question, params string[] arguments) =>
-        (await messages.AskAllAsync(Encode(question, arguments)))
+    public Task<Dictionary<string, string[]>> AskAsync(string question, params string[] arguments) =>
+        DecodeAllAsync(messages.AskAllAsync(Encode(question, arguments)));
+
+    /// <summary>Waits for the answers without keeping the arguments, which may be large, in memory.</summary>
+    private static async Task<Dictionary<string, string[]>> DecodeAllAsync(
+        Task<IReadOnlyDictionary<string, byte[]>> answers) => (await answers)
         .ToDictionary(answer => answer.Key, answer => Decode(answer.Value).Skip(1).ToArray());
 
     private static byte[] Encode(string question, string[] strings)

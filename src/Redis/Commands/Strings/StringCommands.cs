@@ -15,7 +15,7 @@ internal static class StringCommands
     [
         View("get", 2, (_, key) => RespReply.Bulk(key.String)),
         Each("mget", -2, Role.Read, GetOne, RespReply.Array),
-        View("strlen", 2, (_, key) => BytesOf(key).Length),
+        View("strlen", 2, (_, key) => key.Bytes.Length),
         View("getrange", 4, GetRange),
         View("substr", 4, GetRange),
         Edit("getdel", 2, GetAndDelete),
@@ -57,8 +57,6 @@ internal static class StringCommands
         : RedisCall.Quote(text).ToUpperInvariant() is "INF" or "+INF" or "-INF" ? double.PositiveInfinity
         : throw new CommandException(error);
 
-    private static ReadOnlyMemory<byte> BytesOf(KeyDraft key) => key.String?.Bytes ?? default;
-
     private static KeyStep GetOne(RedisCall call, int index) =>
         new(key => call.Hold(RespReply.Bulk(key.Kind == ValueKind.String ? key.String : null), "ask for fewer keys"));
 
@@ -79,7 +77,7 @@ internal static class StringCommands
         var (start, end) = (call.Integer(2), call.Integer(3));
         return new(key =>
         {
-            var bytes = BytesOf(key);
+            var bytes = key.Bytes;
             var first = Math.Max(start < 0 ? bytes.Length + start : start, 0);
             var last = Math.Min(Math.Max(end < 0 ? bytes.Length + end : end, 0), bytes.Length - 1);
             var isEmpty = first > last || (start < 0 && end < 0 && start > end);
@@ -92,19 +90,7 @@ internal static class StringCommands
     {
         var offset = call.Integer(2);
         if (offset < 0) throw new CommandException("ERR offset is out of range");
-        return new(key => call[3].Length == 0 ? BytesOf(key).Length : Splice(call, key, offset, call[3]));
-    }
-
-    /// <returns>The new length.</returns>
-    private static RespReply Splice(RedisCall call, KeyDraft key, long offset, byte[] part)
-    {
-        var before = BytesOf(key);
-        call.CheckLength(long.CreateSaturating((Int128)offset + part.Length));
-        var after = new byte[Math.Max(before.Length, offset + part.Length)];
-        before.CopyTo(after);
-        part.CopyTo(after, offset);
-        key.Set(KeyDraft.StringOf(after));
-        return after.Length;
+        return new(key => call[3].Length == 0 ? key.Bytes.Length : key.Overwrite(offset, call[3]));
     }
 
     /// <summary>

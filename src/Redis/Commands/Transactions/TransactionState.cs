@@ -10,7 +10,9 @@ internal readonly record struct WatchedKey(KeyVersion Version, long Since, bool 
 
 /// <summary>The queued commands and watched keys that an EXEC runs with.</summary>
 /// <param name="Bytes">The size of the requests.</param>
-internal sealed record QueuedCommands(List<RedisCall> Calls, ImmutableDictionary<Key, WatchedKey> Watched, long Bytes)
+/// <param name="Memory">The estimated memory of the commands and the watched keys.</param>
+internal sealed record QueuedCommands(
+    List<RedisCall> Calls, ImmutableDictionary<Key, WatchedKey> Watched, long Bytes, long Memory)
 {
     public Key[] Keys { get; } = [.. Calls.SelectMany(call => call.Keys).Union(Watched.Keys)];
 
@@ -39,6 +41,9 @@ internal sealed class TransactionState(RedisNode node)
         },
     ];
 
+    /// <summary>The estimated memory of a watched key, excluding its name.</summary>
+    private const int WatchedKeyBytes = 192;
+
     private static readonly RespReply IsQueued = RespReply.Status("QUEUED");
 
     /// <summary>The commands queued since MULTI; null outside a transaction.</summary>
@@ -46,7 +51,12 @@ internal sealed class TransactionState(RedisNode node)
 
     private ImmutableDictionary<Key, WatchedKey> _watched = [];
     private int _watchedIn;
+
+    /// <summary>The size of the queued requests.</summary>
     private long _bytes;
+
+    /// <summary>The memory that the queued commands and the watched keys have taken from the node's budget.</summary>
+    private long _charged;
 
     /// <summary>Whether a command in the open MULTI was refused, so that EXEC must abort.</summary>
     private bool _isDoomed;
@@ -95,11 +105,7 @@ internal sealed class TransactionState(RedisNode node)
         if (_bytes + bytes > node.Limits.MaxBatchBytes)
             throw CommandException.NotSupported(
                 $"MULTI with more than {node.Limits.MaxBatchBytes} bytes of commands", "split the transaction");
-        // A client may stay in MULTI indefinitely, so large queues may grow only while half of the memory budget is
-        // free.
-        if ((_bytes + bytes > EngineLimits.SentAtATime && node.Admission.IsScarce(isListing: false))
-            || !node.Admission.TryTake(bytes))
-            throw CommandException.Overloaded;
+        Charge(bytes + call.Overhead);
         _bytes += bytes;
         _queued.Add(call);
         return IsQueued;
@@ -126,8 +132,8 @@ internal sealed class TransactionState(RedisNode node)
 
     public void End()
     {
-        node.Admission.Return(_bytes);
-        (_queued, _watched, _bytes, _isDoomed, _isBlind) = (null, [], 0, false, false);
+        node.Admission.Return(_charged);
+        (_queued, _watched, _bytes, _charged, _isDoomed, _isBlind) = (null, [], 0, 0, false, false);
     }
 
     /// <summary>
@@ -167,12 +173,24 @@ internal sealed class TransactionState(RedisNode node)
     private static async Task<KeyState> ReadAsync(RedisCall call, Key key) =>
         CommandException.Checked(await call.Node.Engine.ReadTogetherAsync(call.Caller, [key], default))[0];
 
+    /// <summary>
+    /// Reserves memory until the transaction ends. A client may keep one open indefinitely, so a large one may grow
+    /// only while half of the budget is free.
+    /// </summary>
+    private void Charge(long bytes)
+    {
+        if ((_charged + bytes > EngineLimits.SentAtATime && node.Admission.IsScarce(isListing: false))
+            || !node.Admission.TryTake(bytes))
+            throw CommandException.Overloaded;
+        _charged += bytes;
+    }
+
     private void Prepare(RedisCall exec, List<RedisCall> queued)
     {
         if (_isDoomed) throw new CommandException("EXECABORT Transaction discarded because of previous errors.");
         if (_isBlind) throw new CommandException("EXECABORT Transaction discarded because its WATCH has failed.");
         if (_watched.Count > 0 && _watchedIn != exec.Session.Database) throw OtherDatabase;
-        exec.Execute(new(queued, _watched, _bytes));
+        exec.Execute(new(queued, _watched, _bytes, _charged));
         End();
     }
 
@@ -185,6 +203,7 @@ internal sealed class TransactionState(RedisNode node)
         if (_watched.Count + keys.Length > Limits.LargeTransactionKeys)
             throw CommandException.NotSupported(
                 $"WATCH of more than {Limits.LargeTransactionKeys} keys", "split the transaction");
+        Charge(RedisCall.SizeOf(keys) + (keys.Length * WatchedKeyBytes));
         var since = node.Time.GetTimestamp();
         _watchedIn = call.Session.Database;
         // Read the keys separately. They need no common snapshot, and one combined read might be too large, or take

@@ -13,9 +13,12 @@ namespace OrleansKv.Replication.Operations.Proposing;
 /// </summary>
 public sealed class ActiveKey
 {
+    private static readonly Reply.ReadAnswer NotRead = new(Ballot.None, null);
+
     private readonly ClusterContext _cluster;
+    private readonly Replica _own;
     private readonly ProposerCache _cache;
-    private volatile Reply.ReadAnswer _held = new(Ballot.None, null);
+    private volatile Reply.ReadAnswer _held = NotRead;
     private volatile bool _hasEnded;
     private int _uses;
 
@@ -23,6 +26,7 @@ public sealed class ActiveKey
     {
         Key = key;
         _cluster = cluster;
+        _own = own;
         _cache = cache;
         Proposer = new(key, cluster, own);
     }
@@ -32,7 +36,8 @@ public sealed class ActiveKey
     /// <summary>The activation that holds this key; null while there is none.</summary>
     public IKeyActivation? Grain { get; internal set; }
 
-    internal KeyProposer Proposer { get; }
+    /// <summary>The key's proposer. It is replaced only while the key has no <see cref="Users"/>.</summary>
+    internal KeyProposer Proposer { get; private set; }
 
     /// <summary>
     /// The number of operations that are using the proposer. Changed under the lock of the cache, as are the next two.
@@ -86,6 +91,16 @@ public sealed class ActiveKey
     /// <summary>Reads and resets the count of uses.</summary>
     /// <returns>How often it was used since the last call; at most 2.</returns>
     internal int TakeUses() => Interlocked.Exchange(ref _uses, 0);
+
+    internal void ForgetRead() => _held = NotRead;
+
+    /// <summary>Frees the entry in memory, as if the key had ended and become active again.</summary>
+    internal void Renew()
+    {
+        ForgetRead();
+        Proposer.Dispose();
+        Proposer = new(Key, _cluster, _own);
+    }
 
     internal void End()
     {

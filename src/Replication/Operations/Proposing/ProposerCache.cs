@@ -122,12 +122,16 @@ public sealed class ProposerCache(ClusterContext cluster, Replica own, long capa
         return isRepeated;
     }
 
-    /// <summary>Charges an entry for the value that it holds now.</summary>
+    /// <summary>Charges an entry for the value that it holds now. An evicted entry does not keep its reads.</summary>
     internal void Measure(ActiveKey activeKey)
     {
         lock (_gate)
         {
-            if (activeKey.Place is null) return;
+            if (activeKey.Place is null)
+            {
+                activeKey.ForgetRead();
+                return;
+            }
             Charge(activeKey, EntryBytes + activeKey.HeldBytes);
             EvictExcess();
         }
@@ -179,9 +183,18 @@ public sealed class ProposerCache(ClusterContext cluster, Replica own, long capa
         activeKey.ChargedBytes = bytes;
     }
 
+    /// <summary>
+    /// Ends an evicted entry once nothing holds it. A large value is freed sooner, because it is no longer charged, and
+    /// a busy silo may take seconds to deactivate and dispose the grain.
+    /// </summary>
     private void EndIfUnused(ActiveKey activeKey)
     {
-        if (activeKey is not { Users: 0, Grain: null, Place: null }) return;
+        if (activeKey is not { Users: 0, Place: null }) return;
+        if (activeKey.Grain is not null)
+        {
+            if (activeKey.HeldBytes > EntryBytes) activeKey.Renew();
+            return;
+        }
         activeKey.End();
         _activeKeys.TryRemove(activeKey.Key, out _);
     }
