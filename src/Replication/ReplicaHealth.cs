@@ -195,11 +195,14 @@ internal sealed class ReplicaHealth(
             var state = link is not { Connection.HasGreeted: true } ? "unreachable" : isNamed ? "up" : "not a voter";
             return new($"{node}", state, isNamed, http, null, null, null, null, null);
         }
-        var votes = voters.VotingDisk(node) is not null;
+        // An empty disk has no configuration to check the peer's disk against, so it takes the peer's word.
+        var votes = voters.Configuration is null ? link.Status?.HasVote == true : voters.VotingDisk(node) is not null;
+        // A refused disk sends no status, so the last one may describe the disk that it has replaced.
+        var status = voters.IsRefused(node) ? null : link.Status;
         double? silent = link.SilentFor == long.MaxValue ? null : link.SilentFor / 1000.0;
         return new(
-            $"{node}", State(link, votes), votes, http, late?.Lag, late?.IsCaughtUp, link.Status?.Keys,
-            link.Status?.DiskBytes, silent, link.Status?.IsFull);
+            $"{node}", State(link, votes), votes, http, late?.Lag, late?.IsCaughtUp, status?.Keys, status?.DiskBytes,
+            silent, status?.IsFull);
     }
 
     private string State(PeerLink link, bool votes)

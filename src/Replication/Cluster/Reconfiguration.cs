@@ -101,19 +101,27 @@ internal static class Reconfiguration
     private static (string Problem, bool IsTransient)? ProblemOfDisk(
         ClusterConfiguration mine, NodeId node, Survey survey)
     {
-        var empty = $"Stop {node}, move its data folder away, start it with an empty one, and try again.";
-        var healthy = $"{node} still has its registered disk, so there is nothing to replace. To move it, add another"
-            + $" node with '--instead-of {node}'. To replace it anyway: {empty}";
+        // Only a disk that is known to have no vote may be given up: emptying a healthy one can cost the majority.
+        var empty = $"stop {node}, move its data folder away, start it with an empty one, and try again.";
+        var healthy = $"{node} still has its registered disk, so there is nothing to replace. Keep its data folder. To"
+            + $" move {node} to another machine, add another node with '--instead-of {node}'.";
         if (node == survey.Self) return (healthy, false);
         if (!survey.Listed.Contains(node))
             return ($"The address of {node} is not known: add it to the list of nodes of every voter first.", true);
         if (!survey.Met.TryGetValue(node, out var met))
-            return ($"{survey.Self} does not reach {node}: start {node} with an empty data folder first.", true);
+        {
+            var advice = mine.Current.Contains(node)
+                ? $"start {node} first. If its disk is intact, it needs no replacement"
+                : $"start {node} with an empty data folder first";
+            return ($"{survey.Self} does not reach {node}: {advice}.", true);
+        }
         if (mine.HasMember(node, met.DiskId))
-            return (met.IsLost ? $"{node} still has the disk that lost its vote. {empty}" : healthy, false);
+            return (met.IsLost ? $"{node} still has the disk that lost its vote: {empty}" : healthy, false);
         var isUsed = met.IsLost || (met.Configuration is { } stored
             && (stored.ClusterId != mine.ClusterId || stored.HasMember(node, met.DiskId)));
-        return isUsed ? ($"The data folder of {node} is not empty: it has been in a cluster. {empty}", false) : null;
+        if (!isUsed) return null;
+        var used = $"The data folder of {node} is not empty: it has been in a cluster.";
+        return ($"{used} If no cluster needs it any more, {empty}", false);
     }
 
     private static string? ProblemOfNodes(ClusterConfiguration next, Survey survey)

@@ -20,7 +20,7 @@ public sealed class ReplacementTests(BareCluster shared, ITestOutputHelper outpu
         var cluster = await WholeAsync(shared);
         var refused = (await cluster.A.Client.ReplaceAsync("C")).MustBe(409);
         Assert.Contains("there is nothing to replace", refused.Body, StringComparison.Ordinal);
-        Assert.Contains("move its data folder away", refused.Body, StringComparison.Ordinal);
+        Assert.DoesNotContain("empty", refused.Body, StringComparison.Ordinal);
         var unknown = (await cluster.A.Client.ReplaceAsync("D")).MustBe(409);
         Assert.Contains("There is no node D", unknown.Body, StringComparison.Ordinal);
     }

@@ -65,6 +65,20 @@ public sealed class ReconfigurationTests
     }
 
     [Fact]
+    public void No_refusal_advises_emptying_a_disk_that_may_be_healthy()
+    {
+        var registered = Empty(C) with { DiskId = Three.Find(C)!.DiskId, Configuration = Three };
+        Assert.All(
+            [RefusalOf("A"), RefusalOf("C", registered), RefusalOf("C")],
+            refusal => Assert.DoesNotMatch("empty|away", refusal));
+        Assert.Contains("move its data folder away", RefusalOf("C", registered with { IsLost = true }));
+
+        static string RefusalOf(string node, params Hello[] met) => Reconfiguration.Plan(
+            Three, new(default, default, Set(node)),
+            new(A, Set("ABC"), Set("AB"), met.ToDictionary(hello => hello.Node))).Result.Refusal!;
+    }
+
+    [Fact]
     public void Asking_again_changes_nothing_and_another_change_has_to_wait()
     {
         var change = new VoterChange(Set("D"), Set("C"));
