@@ -70,7 +70,7 @@ public sealed class OpenApiTests : ApiTest
     public async Task Every_parameter_is_described_in_the_document_and_on_the_page()
     {
         var document = (await GetAsync("/_/openapi.json")).Json;
-        var page = (await GetAsync("/_/docs")).Text;
+        var page = (await GetAsync("/_/docs")).Text.Replace("<code>", "`").Replace("</code>", "`");
         var parameters = document.GetProperty("components").GetProperty("parameters");
         foreach (var parameter in parameters.EnumerateObject())
         {
