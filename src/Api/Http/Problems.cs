@@ -15,9 +15,15 @@ internal static class Problems
             {
                 Challenge = Bearer + ", error=\"invalid_token\"",
             },
-            Refusal.Forbidden => As(403, "forbidden", "The token does not allow this") with
+            Refusal.Forbidden(_, var grant) => As(403, "forbidden", "The token does not allow this") with
             {
                 Challenge = Bearer + ", error=\"insufficient_scope\"",
+                Extension = json =>
+                {
+                    json.WriteStartArray("prefixes"u8);
+                    foreach (var prefix in grant.Prefixes) json.WriteStringValue(prefix);
+                    json.WriteEndArray();
+                },
             },
             Refusal.NoTokens => As(409, "no-tokens", "This cluster does not use tokens"),
             Refusal.TokenExists => As(409, "token-exists", "The token already exists"),

@@ -26,6 +26,7 @@ public sealed class PrefixTests : SecuredTest
         var answer = await SendAsync("stored", "GET", "/app/x");
         Assert.Equal(403, answer.Status);
         Assert.Contains("literal star", answer.Text);
+        Assert.Equal("app/*", answer.Json.GetProperty("prefixes").EnumerateArray().Single().GetString());
     }
 
     [Fact]

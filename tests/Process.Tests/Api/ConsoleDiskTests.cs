@@ -8,11 +8,28 @@ public sealed class ConsoleDiskTests(CommandLine kv) : IClassFixture<CommandLine
     public async Task The_new_disk_of_a_node_is_filled_after_a_confirmation()
     {
         await kv.OkAsync("set kept-on-others before");
+        await using var page = await Browser.OpenAsync(ConsoleTests.ConsoleOf(kv, "A"));
+        await page.SeesAsync("article[data-node=C] dl", "Keys1");
         await kv.OkAsync("server stop C");
         kv.MoveDataAway("C");
         await kv.RunAsync("server start C");
-        await using var page = await Browser.OpenAsync(ConsoleTests.ConsoleOf(kv, "A"));
         await page.SeesAsync(ConsoleTests.Card("C"), "No vote");
+        Assert.False(await page.ShowsAsync("article[data-node=C] dl", "Keys1"));
+
+        // The node with the empty disk does not take the others for non-voters, in its console or in its status.
+        await page.ClickAsync("#nodes a", "C");
+        await page.SeesAsync("#nodes b", "C");
+        await page.SeesAsync(ConsoleTests.Card("C"), "No vote");
+        foreach (var node in new[] { "A", "B" })
+        {
+            await page.SeesAsync(ConsoleTests.Card(node), "Up");
+            Assert.False(await page.ShowsAsync($"article[data-node={node}] button"));
+        }
+        await Poll.UntilAsync("C sees the voters", async () => "up,up,self" == await page.EvaluateAsync(
+            "fetch('/_/cluster').then(r => r.json()).then(status => status.nodes.map(node => node.state).join())"));
+
+        await page.ClickAsync("#nodes a", "A");
+        await page.SeesAsync("#nodes b", "A");
         await page.ClickAsync("article button", "Fill the new disk of C");
         // The first request is lost, and the second rejected, which says nothing about the first.
         await page.RunAsync("""

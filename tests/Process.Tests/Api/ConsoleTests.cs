@@ -342,7 +342,7 @@ public sealed class ConsoleTests(CommandLine kv) : IClassFixture<CommandLine>
             "the response is held", async () => await page.EvaluateAsync("typeof respond") == "function");
         await page.ClickAsync("button", "Delete keys");
         await page.SeesAsync("h1", "Delete keys");
-        // The page replaces a view within 150 ms, and closing this form would stop its delete.
+        // The page replaces a view within 150 ms.
         await page.EvaluateAsync("respond(); new Promise(end => setTimeout(end, 400, true))");
         Assert.True(await page.ShowsAsync("input[name=prefix]"));
     }
@@ -546,7 +546,9 @@ public sealed class ConsoleTests(CommandLine kv) : IClassFixture<CommandLine>
         await page.SeesAsync("h1", "All nodes are up");
         await kv.OkAsync("server stop C");
         await page.SeesAsync("h1", "Node C does not answer");
-        await page.SeesAsync("#notice", "Node A or B may still serve");
+        await page.SeesAsync(".summary", "Nothing is known about the other nodes.");
+        Assert.False(await page.ShowsAsync(".problem", "serve its keys"));
+        await page.SeesAsync(Card("A"), "Not known");
         await kv.OkAsync("server start C");
         await page.SeesAsync("h1", "All nodes are up");
     }
@@ -637,7 +639,7 @@ public sealed class ConsoleTests(CommandLine kv) : IClassFixture<CommandLine>
         Assert.Null(await store.GetLeaderAsync("job"));
     }
 
-    private static async Task EditAsync(Browser page, string key)
+    internal static async Task EditAsync(Browser page, string key)
     {
         await page.GoToAsync($"#/keys/{key}");
         await page.SeesAsync("h1.key", key);
@@ -647,7 +649,7 @@ public sealed class ConsoleTests(CommandLine kv) : IClassFixture<CommandLine>
     internal static string Card(string node) => $"article[data-node={node}] .state";
 
     /// <summary>Returns once the view is shown: a click before would meet the old one.</summary>
-    private static async Task OpenViewAsync(Browser page, string view)
+    internal static async Task OpenViewAsync(Browser page, string view)
     {
         await page.ClickAsync(".views a", view);
         await page.SeesAsync(".views a[aria-current]", view);
@@ -663,8 +665,7 @@ public sealed class ConsoleTests(CommandLine kv) : IClassFixture<CommandLine>
     internal static async Task CreateAsync(Browser page, string key, string json)
     {
         await page.ClickAsync("button", "New key");
-        await page.ClickAsync("input[name=key]");
-        await page.TypeAsync(key);
+        await page.ReplaceAsync("input[name=key]", key);
         await page.ClickAsync("textarea");
         await page.TypeAsync(json);
         await page.ClickAsync("button", "Create");

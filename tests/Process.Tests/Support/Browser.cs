@@ -36,6 +36,7 @@ internal sealed class Browser : IAsyncDisposable
             ArgumentList =
             {
                 "--headless=new", "--disable-gpu", "--no-first-run", "--remote-debugging-port=0",
+                "--ignore-certificate-errors", // a cluster with TLS has an authority of its own
                 $"--user-data-dir={profile}", "about:blank",
             },
             RedirectStandardError = true,
@@ -140,6 +141,9 @@ internal sealed class Browser : IAsyncDisposable
             return true;
         }
     }
+
+    /// <summary>Reloads the page, and returns once the old one is gone.</summary>
+    public async Task ReloadAsync() => Assert.False(await AsksBeforeReloadAsync());
 
     /// <summary>Changes the end of the address.</summary>
     public Task GoToAsync(string fragment) => RunAsync($"location.hash = {JsonSerializer.Serialize(fragment)}");

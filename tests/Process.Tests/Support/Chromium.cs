@@ -3,10 +3,15 @@ namespace OrleansKv.Processes;
 /// <summary>A test with a real browser; skipped where there is none.</summary>
 public sealed class ChromiumFactAttribute : TierFactAttribute
 {
-    public ChromiumFactAttribute() : base(2)
+    /// <param name="program">Another program that the test needs; null if none.</param>
+    public ChromiumFactAttribute(string? program = null) : base(2)
     {
+        Program = program;
         if (Chromium.Path is null) Skip = "Chromium is not installed.";
+        else if (program is not null) Skip = new ProgramFactAttribute(program).Skip;
     }
+
+    public string? Program { get; }
 }
 
 /// <summary>The browser of this machine, by the names under which it is packaged.</summary>

@@ -1,9 +1,13 @@
-// Where a key is shown: its address within the page, and the heading above it.
+// Addresses within the page, and the heading above a key.
 
 import { el } from './dom.js';
 import { visible } from './text.js';
 
-export const keyAddress = key => `#/keys/${encodeURIComponent(key).replaceAll('%2F', '/')}`;
+const encode = name => encodeURIComponent(name).replaceAll('%2F', '/');
+
+export const keyAddress = key => `#/keys/${encode(key)}`;
+
+export const watchAddress = pattern => pattern ? `#/watch/${encode(pattern)}` : '#/watch';
 
 export const heading = key => el('header', {},
   el('a', { class: 'back', href: '#/keys' }, '‹ All keys'),

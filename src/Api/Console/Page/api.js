@@ -5,7 +5,10 @@ import { authorization, signIn } from './session.js';
 /** The application whose keys the page shows; null: the ordinary keys. */
 export const application = new URLSearchParams(location.search).get('application') || null;
 
-/** Why a request failed. `detail` is a sentence for the user; `status` is 0 if no answer came. */
+/**
+ * Why a request failed. `detail` is a sentence for the user; `status` is 0 if no node answered. A node's rejection may
+ * add its `problemCode`, and the `prefixes` that the token allows.
+ */
 export class RequestError extends Error {
   constructor(status, type, detail) {
     super(detail);
@@ -19,11 +22,12 @@ export const isRejection = error => (error.status >= 400 && error.status < 500)
 
 /**
  * @param options body, headers, signal; `seconds` until the request is given up, 0 for a stream; `check` may throw
- *   before each attempt, which matters after the user has been asked to sign in.
+ *   before each attempt, which matters after the user has been asked to sign in; `beforeSignIn` is called before the
+ *   user is asked, and may throw instead.
  * @returns the Response, if its status is 2xx.
  * @throws {RequestError}
  */
-export async function send(method, path, { body, headers = {}, signal, seconds = 15, check } = {}) {
+export async function send(method, path, { body, headers = {}, signal, seconds = 15, check, beforeSignIn } = {}) {
   if (application && /^\/_\/(keys?|watch|folder|delete|history)\?/.test(path)) {
     // With a name such as a/../b, the browser or a proxy would turn the path into that of other keys.
     if (!/^\w[\w.-]*$/.test(application))
@@ -38,13 +42,16 @@ export async function send(method, path, { body, headers = {}, signal, seconds =
     // Every retry states its age, so no receipt is needed. One would also replay a rejection that no longer applies.
     if ('Idempotency-Key' in headers) all['Idempotency-Receipt'] = 'none';
     const response = await answer(method, path, { body, headers: all, signal, seconds });
-    if (!isRead(method) && isFromProxy(response))
-      throw unknownOutcome('A proxy answered instead of the node; you may have to sign in, in another tab.');
+    if (isFromProxy(response))
+      throw noAnswer(method, 'A proxy answered instead of the node; you may have to sign in, in another tab.');
     if (response.ok) return response;
     const error = await explain(response);
+    if (error.type === 'gateway') throw noAnswer(method, error.message);
     // After a rejected first attempt, the next one is a first attempt again.
     if (!age && isRejection(error)) firstAttempts.delete(headers['Idempotency-Key']);
-    if (response.status !== 401 || !await signIn(error.message, sent.Authorization)) throw error;
+    if (response.status !== 401) throw error;
+    beforeSignIn?.(error);
+    if (!await signIn(error.message, sent.Authorization)) throw error;
   }
 }
 
@@ -78,9 +85,8 @@ export const newId = () =>
 async function answer(method, path, { body, headers, signal, seconds }) {
   const limits = [signal, seconds > 0 && AbortSignal.timeout(seconds * 1000)].filter(Boolean);
   try {
-    const redirect = isRead(method) ? 'follow' : 'manual';
     const response = await fetch(
-      path, { method, body, headers, redirect, signal: AbortSignal.any(limits), cache: 'no-store' });
+      path, { method, body, headers, redirect: 'manual', signal: AbortSignal.any(limits), cache: 'no-store' });
     if (seconds === 0 || response.type === 'opaqueredirect') return response;
     // Read here, so that a connection that breaks in the middle is the same error as one that was never made.
     const data = await response.arrayBuffer();
@@ -88,31 +94,37 @@ async function answer(method, path, { body, headers, signal, seconds }) {
   } catch (error) {
     if (signal?.aborted) throw error;
     const what = error.name === 'TimeoutError' ? `did not answer within ${seconds} s` : 'cannot be reached';
-    if (isRead(method)) throw new RequestError(0, 'no-answer', `The node ${what}.`);
-    throw unknownOutcome(`The node ${what}.`);
+    throw noAnswer(method, `The node ${what}.`);
   }
 }
 
 const isRead = method => method === 'GET' || method === 'HEAD';
 
-/** Whether a proxy, such as a sign-in page, answered a change. A node never redirects one, or answers it with HTML. */
-const isFromProxy = response => response.type === 'opaqueredirect'
-  || (response.ok && /^text\/html/i.test(response.headers.get('Content-Type') ?? ''));
+/** Whether a proxy, such as a sign-in page, answered. A node never redirects, and its only HTML is a stored value. */
+const isFromProxy = ({ type, ok, headers }) => type === 'opaqueredirect'
+  || (ok && /^text\/html/i.test(headers.get('Content-Type')) && !/^(W\/)?"\d+"$/.test(headers.get('ETag')));
 
-function unknownOutcome(reason) {
+function noAnswer(method, reason) {
+  if (isRead(method)) return new RequestError(0, 'no-answer', reason);
   const advice = 'The change may have taken effect. A retry does not apply it twice.';
   return new RequestError(0, 'outcome-unknown', `${reason} ${advice}`);
 }
 
 async function explain(response) {
+  const failed = `The request failed with status ${response.status}.`;
   try {
     const problem = await response.json();
     const type = /^urn:orleanskv:(.+)/.exec(problem.type)?.[1] ?? 'unknown';
-    return new RequestError(response.status, type, problem.detail ?? problem.title);
+    const { detail, title, problemCode, prefixes } = problem;
+    return Object.assign(new RequestError(response.status, type, detail ?? title ?? failed), { problemCode, prefixes });
   } catch {
     if (response.status === 413)
       return new RequestError(413, 'proxy-limit',
         'The value exceeds the limit of a proxy, so nothing was changed. In nginx, raise client_max_body_size.');
-    return new RequestError(response.status, 'unknown', `The node answered with status ${response.status}.`);
+    // A node explains each of its own 5xx responses.
+    if (response.status >= 500)
+      return new RequestError(response.status, 'gateway', `A proxy answered with status ${response.status}.`);
+    const isTooLong = response.status === 414 || response.status === 431;
+    return new RequestError(response.status, 'unknown', isTooLong ? 'The key or prefix is too long.' : failed);
   }
 }

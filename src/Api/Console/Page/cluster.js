@@ -2,7 +2,7 @@
 
 import { chart } from './chart.js';
 import { el, setText, svg } from './dom.js';
-import { STATES, complaint, summaryOf } from './node.js';
+import { STATES, summaryOf } from './node.js';
 import { replaceDisk } from './replace.js';
 import { onStatus } from './status.js';
 import { NONE, bytes, count, duration, keyCount, percent, rate, sentence, time, visible } from './text.js';
@@ -41,11 +41,7 @@ export function showCluster(main, _, signal) {
     charts.map(one => one.element)), tools(backup, busy));
   let known = new Map();
   onStatus(status => {
-    if (status.nodes.length === 0) {
-      const { error } = status;
-      if (error) setText(title, error.status === 401 ? 'Not signed in' : `The node ${complaint(error)}`);
-      return;
-    }
+    if (!status.cluster && !status.error) return;
     const summed = summaryOf(status);
     setText(title, summed.title);
     setText(text, summed.text);
@@ -85,14 +81,14 @@ function card(name) {
     silo, more, problem, replace);
   return { element, update };
 
-  function update(node, { self, cluster }) {
+  function update(node, { self, cluster, isDirect }) {
     const { word, shape, tone } = STATES[node.state];
     if (element.dataset.state !== node.state) {
       element.dataset.state = node.state;
       state.dataset.tone = tone;
       state.replaceChildren(icon(shape), word);
     }
-    setText(where, `${node.http ?? ''}${node.name === self ? ' · serves this page' : ''}`);
+    setText(where, `${node.http ?? ''}${isDirect && node.name === self ? ' · serves this page' : ''}`);
     setText(silo, node.silo);
     owned.value = node.share ?? 0;
     setText(share, owns(node));
@@ -100,21 +96,21 @@ function card(name) {
     setText(more, node.applicationKeys ? `Applications have ${keyCount(node.applicationKeys)} in addition.` : '');
     setText(problem, `${node.slow ?? ''} ${sentence(node.problem)}`.trim() || silence(node, cluster));
     problem.hidden = problem.textContent === '';
-    replace.hidden = node.state !== 'mute';
+    replace.hidden = node.state !== 'mute' || !cluster;
   }
 }
 
 /** A key that was called lately has its grain in the memory of its owner. */
 function owns({ share, grains }) {
-  if (share === null) return 'Owned share not known';
+  if (share == null) return 'Owned share not known';
   const active = grains === null ? '' : ` · ${count(grains)} ${grains === 1 ? 'grain' : 'grains'} active`;
   return `Owns ${percent(share)} of the keys${active}`;
 }
 
 /** The other nodes serve the keys of this one only while they are a majority. */
-const silence = ({ state, silent }, cluster) => state === 'down' || state === 'suspected'
+const silence = ({ state, silent }, cluster) => ['down', 'suspected', 'silent'].includes(state)
   ? `No answer${silent > 0 ? ` for ${duration(silent)}` : ''}.`
-    + (cluster.ready ? ' The other nodes serve its keys.' : '')
+    + (cluster?.ready ? ' The other nodes serve its keys.' : '')
   : '';
 
 function showBackup(place, nodes) {
@@ -122,8 +118,10 @@ function showBackup(place, nodes) {
   const last = Math.max(0, ...known.map(backup => Date.parse(backup.last) || 0));
   const every = known.find(backup => backup.schedule)?.schedule.intervalSeconds;
   const isLate = known.some(backup => backup.overdue);
+  // The node that does not answer may be the one with the schedule.
+  const unscheduled = nodes.every(node => node.backup || node.state === 'removed') ? 'None is scheduled.' : '';
   setText(place, known.length === 0 ? '' : (last ? `Last backup: ${time(last)}. ` : 'No backup is recorded. ')
-    + (isLate ? 'The next is overdue.' : every ? `Interval: ${duration(every)}.` : 'None is scheduled.'));
+    + (isLate ? 'The next is overdue.' : every ? `Interval: ${duration(every)}.` : unscheduled));
   place.dataset.tone = isLate ? 'bad' : 'none';
 }
 

@@ -3,18 +3,20 @@
 import { heading, keyAddress } from './address.js';
 import { RequestError, isRejection, keyPath, newId, send } from './api.js';
 import { collectionError } from './collection.js';
-import { el } from './dom.js';
+import { el, setText } from './dom.js';
 import { jsonError } from './json.js';
 import { Refusal, run } from './message.js';
-import { checkJson, standardJson, syntaxError } from './syntax.js';
-import { count } from './text.js';
-import { secondsLeft, ttlFields } from './ttl.js';
+import { checkJson, needsConversion, standardJson, syntaxError } from './syntax.js';
+import { count, time } from './text.js';
+import { expiryQuery, expiryText, hasExpired, ttlFields } from './ttl.js';
 import { guardEdit, mayCancel, mayLeave, releaseEdit, sendEdit } from './unsaved.js';
 import { editable, readValue, showValue } from './value.js';
 
 const JSON_TYPE = 'application/json';
 const TEXT_TYPE = 'text/plain';
 const TYPES = [JSON_TYPE, TEXT_TYPE, 'text/markdown', 'application/xml', 'application/octet-stream'];
+const CONVERTED = 'The file will be converted to standard JSON in UTF-8, without comments. To store its bytes as they '
+  + 'are, choose the type application/octet-stream.';
 
 /** Whether a value of this type is sent in an envelope: as for the node, parameters and case do not matter. */
 const isJson = type => type.split(';')[0].trim().toLowerCase() === JSON_TYPE;
@@ -75,8 +77,8 @@ export function showCreation(place, prefix, created, close) {
   name.focus();
 }
 
-/** @param showAgain shows the value again, whether it was saved or not. */
-export function showEditor(place, value, showAgain) {
+/** @param showAgain shows the value again, whether it was saved or not; `changed` is called if it was. */
+export function showEditor(place, value, showAgain, changed) {
   const close = async () => {
     if (!message.isConnected) return; // the user has left, and may be editing another key
     releaseEdit();
@@ -84,7 +86,9 @@ export function showEditor(place, value, showAgain) {
   };
   const fields = valueFields({ ...value, text: value.kind === 'binary' ? null : editable(value) });
   const message = el('div');
+  const hint = el('span', { class: 'hint' }, conditionText(value, value));
   let base = value;
+  let expiry = value; // the value whose expiry a save stores
   let last = null; // sending the same request again is a retry, whatever was typed in between
   let wasSent = false; // such an edit may still take effect, so undoing it needs a write
   const save = async () => {
@@ -92,23 +96,22 @@ export function showEditor(place, value, showAgain) {
     const isUnchanged = !wasSent && isSameValue(edited, value);
     if (isUnchanged && (await readValue(value.key))?.revision === value.revision) return close();
     const { body, type } = request(edited);
-    if (!last || !isSameValue(last.edited, edited)) {
-      // The TTL is the same for each attempt under one id: otherwise the node would take the retry for another request.
-      const ttl = base.expiresAt ? `&ttl=${Math.max(0.001, secondsLeft(base)).toFixed(3)}` : '';
-      last = { id: newId(), path: keyPath(value.key, ttl), edited };
-    }
+    if (!last || !isSameValue(last.edited, edited)) last = { id: newId(), edited };
     const condition = base.revision === null ? { 'If-None-Match': '*' } : { 'If-Match': `"${base.revision}"` };
     const headers = { 'Content-Type': type, 'Idempotency-Key': last.id, ...condition };
     wasSent = true;
-    await sendEdit(() => send('PUT', last.path, { body, headers }));
+    await sendEdit(() => send('PUT', keyPath(value.key, expiryQuery(expiry)), { body, headers }));
+    changed();
     await close();
   };
   const submit = form => run(form, message, save, async error => {
     if (!(error instanceof RequestError) || error.type !== 'condition-failed') return false;
     const current = await readValue(value.key).catch(() => undefined);
     if (current === undefined) return false; // the user must still learn that nothing was saved
-    message.replaceChildren(conflict(base, current, close, () => {
-      [base, last] = [current ?? { revision: null }, null];
+    message.replaceChildren(conflict(base, expiry, current, close, chosen => {
+      // An expiry that has passed meanwhile would delete the key, so the old condition brings the choice back.
+      if (!hasExpired(chosen)) [base, expiry, last] = [current ?? { revision: null }, chosen, null];
+      setText(hint, conditionText(base, expiry));
       submit(form);
     }));
     message.firstChild.scrollIntoView({ block: 'nearest' });
@@ -116,12 +119,14 @@ export function showEditor(place, value, showAgain) {
   });
   place.turn = {};
   place.replaceChildren(heading(value.key), form({
-    fields: fields.elements, message, label: 'Save', close, submit,
-    hint: `Saved only if the key is still at revision ${count(value.revision)}.`
-      + (value.expiresAt ? ' Its expiry is kept.' : ''),
+    fields: fields.elements, message, label: 'Save', close, submit, hint,
   }));
   fields.focus();
 }
+
+const conditionText = ({ revision }, { expiresAt }) =>
+  `Saved only if the key ${revision === null ? 'does not exist' : `is still at revision ${count(revision)}`}.`
+    + (expiresAt ? ` It expires on ${time(expiresAt)}.` : '');
 
 /** @throws {Refusal} */
 export function request({ data, type }) {
@@ -136,18 +141,30 @@ export function request({ data, type }) {
 const isSameValue = (one, other) => one.type === other.type && one.data.length === other.data.length
   && one.data.every((byte, at) => byte === other.data[at]);
 
-/** Shows what the other writer has stored, so that the user can choose. */
-function conflict(base, current, discard, overwrite) {
+/**
+ * Shows what the other writer has stored, so that the user can choose the value and, if they differ, the expiry.
+ * @param mine the value whose expiry the user was about to store.
+ * @param overwrite gets the value whose expiry the user has chosen.
+ */
+function conflict(base, mine, current, discard, overwrite) {
+  const candidates = [current, mine].filter(one => one && !hasExpired(one));
+  const choices = [...new Map(candidates.map(one => [one.expiresAt?.getTime(), one])).values()];
+  if (choices.length === 0) choices.push({ expiresAt: null });
+  const action = current ? 'Replace it with mine' : 'Create it with my value';
+  const labelOf = ({ expiresAt }) => expiresAt ? `${action}, and expire on ${time(expiresAt)}`
+    : mine.expiresAt || current?.expiresAt ? `${action}, and never expire` : action;
+  const edited = base.revision === null ? '' : `You edited revision ${count(base.revision)}. `;
   return el('section', { class: 'conflict', role: 'alert' },
-    el('h2', {}, current ? 'The key has changed in the meantime' : 'The key was deleted in the meantime'),
+    el('h2', {}, current ? 'The key has changed in the meantime' : 'The key was deleted, or has expired'),
     el('p', {}, current
-      ? `You edited revision ${count(base.revision)}. Revision ${count(current.revision)} has this value:`
+      ? `${edited}Revision ${count(current.revision)} has this value:`
       : 'You can create it again with your value, or leave it deleted.'),
     current && showValue(current),
+    current && el('p', {}, `Type: ${current.type}. Expires: ${expiryText(current)}.`),
     el('div', { class: 'actions' },
       el('button', { type: 'button', onclick: discard }, current ? 'Keep this value' : 'Leave it deleted'),
-      el('button', { type: 'button', class: 'danger', onclick: overwrite },
-        current ? 'Replace it with mine' : 'Create it with my value')));
+      choices.map(one =>
+        el('button', { type: 'button', class: 'danger', onclick: () => overwrite(one) }, labelOf(one)))));
 }
 
 function form({ fields, message, label, close, submit, hint }) {
@@ -160,7 +177,7 @@ function form({ fields, message, label, close, submit, hint }) {
   }, fields, message, el('div', { class: 'actions' },
     el('button', { type: 'submit', class: 'main' }, label),
     el('button', { type: 'button', onclick: async () => { if (await mayCancel()) close(); } }, 'Cancel'),
-    hint && el('span', { class: 'hint' }, hint))));
+    hint)));
 }
 
 /** Text that was not meant as JSON is rarely a valid object or array. */
@@ -182,10 +199,13 @@ function valueFields({ type, text, data, isNew = false }) {
   const breaks = text?.includes('\r\n') ? '\r\n' : '\n'; // a textarea has only \n
   area.value = text ?? '';
   const shown = area.value;
+  const mixed = text !== null && shown.replaceAll('\n', breaks) !== text
+    && el('p', { class: 'hint' }, `If you edit this text, all lines end with ${breaks === '\n' ? 'LF' : 'CRLF'}.`);
+  const converted = el('p', { class: 'hint', hidden: true }, CONVERTED);
   return {
     elements: [
-      text !== null && el('label', { class: 'field' }, 'Value', area),
-      el('label', { class: 'field' }, text === null ? 'Replace the bytes by a file' : 'Or a file', file),
+      text !== null && el('label', { class: 'field' }, 'Value', area), mixed,
+      el('label', { class: 'field' }, text === null ? 'Replace the bytes by a file' : 'Or a file', file), converted,
       el('label', { class: 'field' }, 'Type', kind,
         el('datalist', { id: 'types' }, TYPES.map(value => el('option', { value })))),
     ],
@@ -214,5 +234,12 @@ function valueFields({ type, text, data, isNew = false }) {
   function check() {
     const error = isJson(kind.value) && !area.disabled && text !== null ? syntaxError(area.value) : null;
     area.setCustomValidity(error ? `This is not JSON: ${error}. Correct it, or choose the type text/plain.` : '');
+    checkFile();
+  }
+
+  async function checkFile() {
+    const [chosen] = file.files;
+    const isConverted = chosen && isJson(kind.value) && needsConversion(new Uint8Array(await chosen.arrayBuffer()));
+    if (chosen === file.files[0]) converted.hidden = !(isConverted && isJson(kind.value));
   }
 }

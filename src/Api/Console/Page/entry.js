@@ -6,17 +6,17 @@ import { openDialog } from './dialog.js';
 import { el, setText } from './dom.js';
 import { showEditor } from './editor.js';
 import { showHistory } from './history.js';
-import { breakLock, isSameOwner, lockOf, showLock } from './lock.js';
+import { breakLock, isLockKey, isSameOwner, lockOf, showLock } from './lock.js';
 import { conflictTitle, failure, loading, run } from './message.js';
+import { status } from './status.js';
 import { bytes, count, visible } from './text.js';
 import { expiryText, secondsLeft, ttlFields } from './ttl.js';
 import { readValue, showValue } from './value.js';
 
-const AN_HOUR = 3600;
 const LOCK_CHECK = 2000;
 
 /**
- * @param changed is called when the key was deleted.
+ * @param changed is called when the key was written or deleted.
  * @param focus continue there with the keyboard: what had the focus is replaced.
  */
 export async function showEntry(place, key, changed, signal, focus = false) {
@@ -39,28 +39,32 @@ export async function showEntry(place, key, changed, signal, focus = false) {
   }
 }
 
-const absent = (key, context) => [el('div', { class: 'empty' },
-  el('p', {}, 'There is no such key. It was deleted, it has expired, or it was never set.'),
-  el('div', { class: 'actions' },
-    el('button', { onclick: context.again }, 'Look again'), historyButton(key, context)))];
+function absent(key, context) {
+  const actions = el('div', { class: 'actions' },
+    el('button', { onclick: context.again }, 'Look again'), historyButton(key, context));
+  if (isLockKey(key)) followLock(key, null, actions, context);
+  return [el('div', { class: 'empty' },
+    el('p', {}, 'There is no such key. It was deleted, it has expired, or it was never set.'), actions)];
+}
 
 const historyButton = (key, { place, back, changed }) =>
   el('button', { onclick: () => showHistory(place, key, back, changed) }, 'History');
 
 function entry(value, context) {
-  const { place, again, back } = context;
+  const { place, again, back, changed } = context;
   const lock = lockOf(value);
   if (lock?.isRenewed) return lockEntry(value, lock, context);
   const expiry = el('dd', {}, expiryText(value));
   const message = el('div');
   const actions = el('div', { class: 'actions' },
-    el('button', { class: 'main', onclick: () => showEditor(place, value, back) }, 'Edit'),
+    el('button', { class: 'main', onclick: () => showEditor(place, value, back, changed) }, 'Edit'),
     el('button', { onclick: () => setExpiry(value, actions, message, context) }, 'Set expiry'),
     historyButton(value.key, context),
     el('button', { onclick: () => save(value) }, 'Download'),
     el('button', { onclick: again }, 'Reload'),
     el('button', { class: 'danger', onclick: () => remove(value, actions, message, context) }, 'Delete'));
   if (value.expiresAt) tick(value, expiry, context);
+  if (lock) followLock(value.key, lock, actions, context);
   return [
     lock ? showLock(lock) : '',
     el('dl', { class: 'facts' },
@@ -86,13 +90,14 @@ function lockEntry(value, lock, context) {
   ];
 }
 
-/** Shows the key again when it has another owner, or none. */
+/** Shows the key again when its owner has changed. @param lock null while the key does not exist. */
 function followLock(key, lock, actions, context) {
   const isShown = () => context.isCurrent() && actions.isConnected;
   setTimeout(async () => {
     if (!isShown()) return;
-    // The page has its own notice for a node that does not answer.
-    const isSame = await readValue(key).then(value => isSameOwner(lock, value), () => true);
+    // The page has its own notice for a node that does not answer, and for a missing token.
+    const isSame = status.error?.status === 401
+      || await readValue(key).then(value => isSameOwner(lock, value), () => true);
     if (isSame || document.querySelector('dialog') || actions.ariaBusy) followLock(key, lock, actions, context);
     else if (isShown()) context.expired();
   }, LOCK_CHECK);
@@ -112,16 +117,18 @@ function tick(value, expiry, { isCurrent, expired }) {
 }
 
 async function setExpiry(value, actions, message, { again }) {
-  const fields = ttlFields(value.expiresAt ? Math.max(1, secondsLeft(value)) : AN_HOUR);
+  const fields = ttlFields({ isOptional: true });
   const isConfirmed = await openDialog({
     title: 'When does the key expire?',
-    content: [el('p', {}, el('bdi', { class: 'key' }, visible(value.key))), fields.element],
+    content: [el('p', {}, el('bdi', { class: 'key' }, visible(value.key))),
+      el('p', {}, `Current expiry: ${expiryText(value)}`), fields.element],
     action: 'Set expiry',
   });
-  if (!isConfirmed) return;
+  const ttl = fields.read();
+  if (!isConfirmed || ttl === null || (ttl === 'none' && !value.expiresAt)) return;
   const id = newId();
   await change(value, actions, message, again, () =>
-    send('POST', keyPath(value.key, `&op=touch&ttl=${fields.read()}`), { headers: headers(value, id) }));
+    send('POST', keyPath(value.key, `&op=touch&ttl=${ttl}`), { headers: headers(value, id) }));
 }
 
 async function remove(value, actions, message, { again, changed }) {

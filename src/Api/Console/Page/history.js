@@ -10,7 +10,7 @@ import { itemsOf, membersOf, shortJson } from './json.js';
 import { lockOf } from './lock.js';
 import { Refusal, conflictTitle, failure, loading, run } from './message.js';
 import { NONE, count, time, visible } from './text.js';
-import { secondsLeft } from './ttl.js';
+import { expiryQuery, expiryText, hasExpired } from './ttl.js';
 import { linesOf, readValue } from './value.js';
 
 const PREVIEW = 80;
@@ -21,7 +21,7 @@ const OF_LOCK = 'The key belongs to a lock, which a revert neither takes away no
 /** Its chunks are other keys, which a revert would not bring back. */
 const LARGE_STATE = 'application/vnd.orleanskv.state';
 
-/** @param back shows the key again; `changed` is called when a revert has created or deleted it. */
+/** @param back shows the key again; `changed` is called after a revert. */
 export async function showHistory(place, key, back, changed) {
   const turn = place.turn = {};
   // A revert may end after the user has moved on, and must not replace what is shown then.
@@ -123,16 +123,20 @@ function revertAction(revision, before, after, context) {
   return [actions, message];
 }
 
-/** The time of day counts too, because the monotonic clock may stop while the machine sleeps. */
-const hasExpired = value => Boolean(value?.expiresAt)
-  && (secondsLeft(value) <= 0 || value.expiresAt - value.nodeTime <= Date.now() - value.readAtTimeOfDay);
+/** What a revert to a value changes besides its bytes. @param after the current value, or null. */
+const sideEffects = (before, after) => [
+  after && before.type !== after.type && `The type changes from ${after.type} to ${before.type}.`,
+  before.expiresAt ? `The expiry of that revision returns. Expires: ${expiryText(before)}.`
+    : after?.expiresAt && 'The current expiry is removed, so the key never expires.',
+].filter(Boolean).map(text => el('p', {}, text));
 
 /** Replaces what the user sees, and nothing newer. */
 async function revert(id, revision, before, after, actions, message, { key, again, close, changed }) {
   const isConfirmed = await openDialog({
     title: `Revert to revision ${count(revision)}?`,
     content: [el('p', {}, el('bdi', { class: 'key' }, visible(key))),
-      el('p', {}, before ? 'The old value is stored as a new revision.' : 'The key is deleted, as it was then.')],
+      el('p', {}, before ? 'The old value is stored as a new revision.' : 'The key is deleted, as it was then.'),
+      ...before ? sideEffects(before, after) : []],
     action: 'Revert',
   });
   if (!isConfirmed) return;
@@ -141,12 +145,12 @@ async function revert(id, revision, before, after, actions, message, { key, agai
   await run(actions, message, async () => {
     if (before) {
       const { body, type } = request(before);
-      const expiry = before.expiresAt ? `&expiresAt=${before.expiresAt.toISOString()}` : '';
       // Storing a value that has expired in the meantime would delete the key.
       const check = () => { if (hasExpired(before)) throw new Refusal(EXPIRED); };
-      await send('PUT', keyPath(key, expiry), { body, headers: { ...headers, 'Content-Type': type }, check });
+      const path = keyPath(key, expiryQuery(before));
+      await send('PUT', path, { body, headers: { ...headers, 'Content-Type': type }, check });
     } else await send('DELETE', keyPath(key), { headers });
-    if (!before || !after) changed();
+    changed();
     await close();
   }, async (error, isRetry) => {
     if (!['condition-failed', 'no-such-key'].includes(error.type)) return false;

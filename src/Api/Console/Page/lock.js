@@ -14,6 +14,9 @@ const KEY = /^locks\/(.+)\/(?:(holder)|waiter-\d{19})$/s;
 /** A renewal between the read and the delete is rare, and several in a row mean that something else writes. */
 const ATTEMPTS = 5;
 
+/** Whether a key has the name of a lock's holder, or of a place in its queue. */
+export const isLockKey = key => KEY.test(key);
+
 /** @returns null if the value is neither the holder of a lock nor a place in its queue. */
 export function lockOf(value) {
   const [, name, isHolder] = KEY.exec(value.key) ?? [];
@@ -33,11 +36,11 @@ export function lockOf(value) {
   };
 }
 
-/** Whether a key that was read again still belongs to the same owner. */
-export const isSameOwner = (lock, value) => value !== null && lockOf(value).id === lock.id;
+/** Whether a key that was read again still belongs to the same owner, or still to none if `lock` is null. */
+export const isSameOwner = (lock, value) => (value && lockOf(value).id) === (lock && lock.id);
 
 export const showLock = ({ name, isHolder, holder, token }) => el('p', { class: 'lock' }, isHolder
-  ? ['The lock ', named(name), ' is held by ', named(holder), `, with the token ${count(token)}.`]
+  ? ['The lock ', named(name), ' is held by ', named(shortened(holder)), `, with the token ${count(token)}.`]
   : ['A client waits for the lock ', named(name), '. It keeps this place in the queue until it has the lock.']);
 
 /** Deletes the key of the holder that the user has seen, however often it was renewed since. */
@@ -77,4 +80,6 @@ async function tryBreak(key, lock) {
   }
 }
 
-const named = text => el('bdi', { class: 'key' }, visible(text.length > 200 ? `${text.slice(0, 200)}…` : text));
+const named = text => el('bdi', { class: 'key' }, visible(text));
+
+const shortened = text => text.length > 200 ? `${text.slice(0, 200)}…` : text;

@@ -7,17 +7,20 @@ import { showKeys } from './keys.js';
 import { authorization, isSignedIn, signIn, signOut } from './session.js';
 import { follow, onStatus } from './status.js';
 import { hasUnsavedEdit, mayLeave } from './unsaved.js';
-import { showWatch } from './watch.js';
+import { lastWatchAddress, showWatch } from './watch.js';
 
 const views = { '': ['Cluster', showCluster], keys: ['Keys', showKeys], watch: ['Watch', showWatch] };
 const main = document.getElementById('main');
+const watchLink = document.querySelector('.views a[href="#/watch"]');
 let current = null;
+let offeredTo = null;
 let shownAddress = null;
 
 function route() {
   shownAddress = location.href;
-  const [, name = '', rest = ''] = /^#\/(\w*)\/?(.*)$/s.exec(location.hash) ?? [];
-  const [title, show] = views[name] ?? views[''];
+  const [, asked = '', rest = ''] = /^#\/(\w*)\/?(.*)$/s.exec(location.hash) ?? [];
+  const name = Object.hasOwn(views, asked) ? asked : '';
+  const [title, show] = views[name];
   if (current?.show === show && current.update) {
     current.update(decode(rest));
     return;
@@ -25,7 +28,7 @@ function route() {
   current?.leaving.abort();
   document.title = `${title} · OrleansKv`;
   for (const link of document.querySelectorAll('.views a')) {
-    if (link.hash === `#/${name}`) link.setAttribute('aria-current', 'page');
+    if (link.textContent === title) link.setAttribute('aria-current', 'page');
     else link.removeAttribute('aria-current');
   }
   const leaving = new AbortController();
@@ -43,13 +46,14 @@ function decode(text) {
 }
 
 /** The other nodes serve the same page: it is one click away when this node is down. */
-function showNodes({ nodes, self }) {
+function showNodes({ nodes: all, self, isDirect }) {
+  const nodes = isDirect ? all : []; // behind a proxy, the browser may not reach the nodes' own addresses
   const shown = nodes.map(node => `${node.name}${node.state}`).join() + isSignedIn();
   const place = document.getElementById('nodes');
   if (place.dataset.shown === shown) return;
   place.dataset.shown = shown;
   place.replaceChildren(
-    el('span', { class: 'label' }, 'Node'),
+    nodes.length > 0 ? el('span', { class: 'label' }, 'Node') : '',
     ...nodes.map(node => node.name === self
       ? el('b', { title: `This page comes from node ${self}` }, node.name)
       : el('a', {
@@ -59,18 +63,21 @@ function showNodes({ nodes, self }) {
     isSignedIn() ? el('button', { class: 'quiet', onclick: leaveAndSignOut }, 'Sign out') : '');
 }
 
-function showNotice({ error, nodes, self }) {
+function showNotice({ error }) {
   const notice = document.getElementById('notice');
-  const isGone = error?.status === 0 || error?.status >= 500;
-  const others = isGone && nodes.filter(node => node.name !== self).map(node => node.name).join(' or ');
   if (error?.status === 401) {
     notice.replaceChildren('You are not signed in. ', el('button', { onclick: signInAndReload }, 'Sign in'));
-  } else if (error) {
-    const advice = others ? ` Node ${others} may still serve: choose it above.` : '';
-    setText(notice, `${error.message} Trying again.${advice}`);
   } else {
-    setText(notice, '');
+    setText(notice, error ? `${error.message} Trying again.` : '');
   }
+}
+
+/** Each token may see other applications. */
+async function offerOncePerToken({ cluster }) {
+  const token = authorization().Authorization;
+  if (!cluster || offeredTo === token) return;
+  offeredTo = token;
+  if (!await offerApplications(document.querySelector('.views'))) offeredTo = null;
 }
 
 async function leaveAndSignOut() {
@@ -78,7 +85,7 @@ async function leaveAndSignOut() {
 }
 
 async function signInAndReload() {
-  if (await signIn(null, authorization().Authorization)) location.reload();
+  if (await signIn(null, authorization().Authorization) && !hasUnsavedEdit()) location.reload();
 }
 
 // The fragment of the address selects the view, so the skip link must not change it.
@@ -94,14 +101,11 @@ addEventListener('hashchange', async () => {
   }
   for (const link of document.querySelectorAll('#nodes a')) link.hash = location.hash;
   route();
+  watchLink.hash = lastWatchAddress();
 });
 route();
+watchLink.hash = lastWatchAddress();
 onStatus(showNodes, new AbortController().signal);
 onStatus(showNotice, new AbortController().signal);
-const offered = new AbortController();
-onStatus(({ error, self }) => {
-  if (error || !self) return;
-  offered.abort();
-  offerApplications(document.querySelector('.views'));
-}, offered.signal);
+onStatus(offerOncePerToken, new AbortController().signal);
 follow();

@@ -6,6 +6,8 @@ import { percent, sentence } from './text.js';
 export const STATES = {
   up: { word: 'Up', is: 'is up', shape: 'disc', tone: 'good' },
   starting: { word: 'Starting', is: 'is starting', shape: 'half', tone: 'wait' },
+  stopping: { word: 'Stopping', is: 'is stopping', shape: 'half', tone: 'wait' },
+  unready: { word: 'Not ready', is: 'is not ready', shape: 'triangle', tone: 'bad' },
   behind: { word: 'Catching up', is: 'is catching up', shape: 'half', tone: 'wait' },
   slow: { word: 'Slow', is: 'is slow', shape: 'triangle', tone: 'wait' },
   joining: { word: 'Joining', is: 'is joining with a new disk', shape: 'half', tone: 'wait' },
@@ -16,9 +18,16 @@ export const STATES = {
   suspected: { word: 'Suspected', is: 'hangs or is cut off', shape: 'triangle', tone: 'bad' },
   mute: { word: 'No vote', is: 'has no vote', shape: 'ring', tone: 'bad' },
   down: { word: 'Down', is: 'is down', shape: 'cross', tone: 'bad' },
-  alone: { word: 'No majority', is: 'reaches no majority', shape: 'triangle', tone: 'bad' },
+  silent: { word: 'No answer', is: 'does not answer', shape: 'cross', tone: 'bad' },
+  alone: { word: 'No majority', is: 'is up, but reaches no majority', shape: 'triangle', tone: 'bad' },
   unknown: { word: 'Not known', is: 'is not known', shape: 'ring', tone: 'none' },
 };
+
+/** The state of a node that is not ready, by its problem code; 'unready' for any other code. */
+const NOT_READY = new Map([
+  ['no-vote', 'mute'], ['filling', 'joining'], ['no-majority', 'alone'], ['stopping', 'stopping'],
+  ...['not-formed', 'disk-unconfirmed', 'converting', 'restoring'].map(code => [code, 'starting']),
+]);
 
 /** Changes that a node may be behind under load without being called late. */
 const USUAL_LAG = 1000;
@@ -34,6 +43,8 @@ export function nodeOf(seen, report, rate, previous, cluster) {
   const lags = others.filter(node => node.state === 'up' && node.lag !== null)
     .map(node => node.caughtUp ? 0 : node.lag);
   const lag = lags.length > 0 ? Math.max(...lags) : null;
+  // What another node has heard is current only while they are connected: the disk may have been replaced since.
+  const disk = report?.nodes.find(node => node.node === seen.node) ?? (seen.state === 'up' ? seen : {});
   return {
     name: seen.node,
     http: seen.http,
@@ -48,10 +59,10 @@ export function nodeOf(seen, report, rate, previous, cluster) {
     share: report?.process?.ownedShare ?? null,
     rate,
     lag,
-    keys: seen.keys,
+    keys: disk.keys,
     applicationKeys: report?.applicationKeys ?? null,
     grains: report?.process?.activeGrains ?? null,
-    disk: seen.diskBytes,
+    disk: disk.diskBytes,
     memory: report?.process?.memoryBytes ?? null,
     uptime: report?.process?.uptimeSeconds ?? null,
   };
@@ -79,13 +90,17 @@ function standingOf(seen, report, cluster) {
   return isMember(seen.node, cluster) ? null : 'outside';
 }
 
-function stateOf(seen, report, others, lag, previous, { change }) {
+function stateOf(seen, report, others, lag, previous, { change, ready }) {
   if (seen.state === 'joining') return 'joining';
-  // The others refuse a disk that they do not know, so its node is unreachable for them: it has to say so itself.
-  if (seen.state === 'not a voter' || report?.problemCode === 'no-vote') return 'mute';
-  if (report && !report.ready) return isAlone(report) ? 'alone' : 'starting';
-  if (seen.state === 'suspected') return 'suspected';
-  if (seen.state === 'unreachable') return report ? 'suspected' : 'down';
+  if (report && !report.ready) {
+    const state = NOT_READY.get(report.problemCode) ?? 'unready';
+    return state === 'starting' && isAlone(report) ? 'alone' : state;
+  }
+  // A node that is not ready cannot judge the others: its own disk or network may be at fault.
+  if (!ready && !report && seen.state !== 'up') return seen.state === 'not a voter' ? 'unknown' : 'silent';
+  if (!report && seen.state === 'not a voter') return 'mute';
+  if (ready && seen.state === 'suspected') return 'suspected';
+  if (ready && seen.state === 'unreachable') return report ? 'suspected' : 'down';
   if (change?.joining.includes(seen.node)) return 'joining';
   if (change && !change.to.includes(seen.node)) return 'leaving';
   if (seen.diskFull) return 'full';
@@ -103,12 +118,15 @@ function isAlone({ clusterId, nodes, voters }) {
   return clusterId !== null && reached.length <= voting.length / 2;
 }
 
-/** A node that refuses a request is not one that is gone. */
-export const complaint = error => error.status === 0 ? 'does not answer' : 'answers with an error';
+/** The state of the node that serves the page, when it sends no status. A node that rejects a request is not gone. */
+export function stateAfter(error) {
+  if (error.status === 0) return 'silent';
+  return error.type === 'not-ready' ? NOT_READY.get(error.problemCode) ?? 'unready' : 'unknown';
+}
 
 /** The state of the whole cluster, as a title and a sentence. */
-export function summaryOf({ nodes, self, cluster, error }) {
-  if (error) return { title: `Node ${self} ${complaint(error)}`, text: 'The page continues as soon as it can.' };
+export function summaryOf({ nodes, self, cluster, isDirect, error }) {
+  if (error) return failureOf(error, isDirect ? self : null);
   if (!cluster.ready) return { title: `Node ${self} cannot serve`, text: sentence(cluster.problem) };
   if (cluster.change) return changeOf(cluster);
   const members = nodes.filter(node => isMember(node.name, cluster));
@@ -121,6 +139,19 @@ export function summaryOf({ nodes, self, cluster, error }) {
     text: `${serving.length} of ${members.length} nodes serve all keys.` + (members.length % 2 === 0
       ? ` ${members.length} voters tolerate no more failures than ${members.length - 1}: use an odd number.`
       : ''),
+  };
+}
+
+/** @param self the node that was asked; null if a proxy may have chosen any. */
+function failureOf(error, self) {
+  if (error.status === 401) return { title: 'Not signed in', text: 'Sign in to see the nodes.' };
+  const state = stateAfter(error);
+  const text = 'Nothing is known about the nodes.';
+  if (state === 'unknown') return { title: 'The status cannot be read', text };
+  if (state === 'silent' && !self) return { title: 'No answer at this address', text };
+  return {
+    title: `${self ? `Node ${self}` : 'A node'} ${STATES[state].is}`,
+    text: 'Nothing is known about the other nodes.',
   };
 }
 

@@ -4,13 +4,18 @@ import { el } from './dom.js';
 import { openDialog } from './dialog.js';
 
 const NAME = 'orleanskv.token';
+const MALFORMED = 'The token is malformed: it has a character that no token has, such as a curly quote.';
 
 let open = null;
+let signedIn = Promise.withResolvers();
+
+/** Resolves when the user has entered another token. */
+export const nextSignIn = () => signedIn.promise;
 
 export const isSignedIn = () => sessionStorage.getItem(NAME) !== null;
 
 export function signOut() {
-  sessionStorage.removeItem(NAME);
+  sessionStorage.clear(); // what the views remember names keys
   location.reload();
 }
 
@@ -33,17 +38,28 @@ export async function signIn(reason, refused) {
 
 async function ask(reason) {
   const input = el('input', {
-    type: 'password', name: 'token', required: true, autocomplete: 'off', spellcheck: 'false',
+    type: 'password', name: 'token', required: true, autocomplete: 'off', spellcheck: 'false', oninput: check,
   });
-  const signedIn = await openDialog({
+  const malformed = el('p', { class: 'failure', role: 'alert', hidden: true }, MALFORMED);
+  const isEntered = await openDialog({
     title: 'Sign in',
     content: [
       el('p', {}, reason),
       el('label', { class: 'field' }, 'Token', input),
+      malformed,
       el('p', { class: 'hint' }, 'The token is kept in this tab only, until you close it.'),
     ],
     action: 'Sign in',
   });
-  if (signedIn) sessionStorage.setItem(NAME, input.value.trim());
-  return signedIn;
+  if (!isEntered) return false;
+  sessionStorage.setItem(NAME, input.value.trim());
+  signedIn.resolve();
+  signedIn = Promise.withResolvers();
+  return true;
+
+  /** A browser cannot send other characters in a header, and fails as if the node were unreachable. */
+  function check() {
+    malformed.hidden = /^[ -~]*$/.test(input.value.trim());
+    input.setCustomValidity(malformed.hidden ? '' : MALFORMED);
+  }
 }

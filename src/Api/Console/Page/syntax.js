@@ -25,6 +25,17 @@ export function standardJson(data) {
   return new TextEncoder().encode(isStandard ? text : tokens.join(''));
 }
 
+/** Whether standardJson would return other bytes. A file that it rejects is not converted. */
+export function needsConversion(data) {
+  try {
+    const converted = standardJson(data);
+    return converted.length !== data.length || converted.some((byte, at) => byte !== data[at]);
+  } catch (error) {
+    if (error instanceof Refusal) return false;
+    throw error;
+  }
+}
+
 /** @throws {Refusal} unless the bytes are standard JSON in UTF-8. */
 export function checkJson(data) {
   const error = syntaxError(decode(data, 'utf-8', 'value', true));

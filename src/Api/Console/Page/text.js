@@ -65,3 +65,6 @@ export function visible(name) {
 
 /** A typed prefix may end with a star, as in kv: "app/*" means "app/", and "app/**" means "app/*". */
 export const prefixOf = pattern => pattern.replace(/\*$/, '');
+
+/** A prefix as it is typed. Empty if it has line breaks: a field drops them, and the rest would name other keys. */
+export const patternOf = prefix => /[\r\n]/.test(prefix) ? '' : prefix.replace(/\*$/, '**');

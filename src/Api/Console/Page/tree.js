@@ -2,43 +2,77 @@
 
 import { el } from './dom.js';
 import { Sizes, listLevel } from './level.js';
+import { recall, remember } from './memory.js';
 import { bytes, keyCount, visible } from './text.js';
 
 /** Pages of sizes that are read unasked: opening the console must not read a large store. */
 const FREE_PAGES = 4;
 
 export class Tree {
-  #opened = new Set();
-  #query = { prefix: '', contains: '' };
+  #query;
+  #opened;
+
+  /** The number of parts that are shown of each long level, by its prefix. */
+  #parts;
+
+  /** The row that the user has chosen last, as `{ path, isFolder }`; or null. */
+  #current;
+
+  /** Where to scroll once the rows are there; null afterward. */
+  #scrollTop;
+
   #selected = null;
   #signal;
   #choose;
+  #forbidden;
   #listing = new AbortController();
 
   /** A key whose folders are opened as they are listed. */
   #sought = null;
 
-  /** The folder that the user has opened or closed last, or else the prefix. */
-  folder = '';
-
-  /** @param choose is called with the key that the user has chosen. */
-  constructor(choose, signal) {
+  /**
+   * Starts where the last tree of this tab was.
+   * @param choose is called with the key that the user has chosen; `forbidden` with the error of a forbidden listing.
+   */
+  constructor({ choose, forbidden }, signal) {
+    const { query = { prefix: '', contains: '' }, opened, parts, current = null, scrollTop = 0 } = recall('tree') ?? {};
+    this.#query = query;
+    this.#opened = new Set(opened);
+    this.#parts = new Map(parts);
+    this.#current = current;
+    this.#scrollTop = scrollTop;
     this.#choose = choose;
+    this.#forbidden = forbidden;
     this.#signal = signal;
     this.element = el('ul', {
       class: 'tree', role: 'tree', 'aria-label': 'Keys',
       onclick: event => this.#activate(event.target.closest('[role=treeitem]')),
       onkeydown: event => this.#press(event),
+      onscroll: () => this.#remember(),
     });
+  }
+
+  /** What is listed: `{ prefix, contains }`. */
+  get query() {
+    return this.#query;
+  }
+
+  /** The folder that the user has chosen last, or that of the chosen key; or else the prefix. */
+  get folder() {
+    const { path, isFolder } = this.#current ?? {};
+    const item = this.#items().find(({ dataset }) => path && dataset.path === path && 'folder' in dataset === isFolder);
+    const folder = isFolder ? item : item?.parentElement.closest('[role=treeitem]');
+    return folder?.dataset.path ?? this.#query.prefix;
   }
 
   /** Lists everything again. For the same query, the old rows stay until the new ones are there. */
   async show(query = this.#query) {
     this.#listing.abort();
     const { signal } = this.#listing = new AbortController();
-    if (query !== this.#query) this.folder = query.prefix;
+    if (query !== this.#query) this.#parts.clear();
     if (query !== this.#query || !this.element.firstChild) this.element.replaceChildren(note('Loading …'));
     this.#query = query;
+    this.#remember();
     const rows = await this.#rows(query.prefix, null, 1);
     if (signal.aborted) return;
     this.#sought = null;
@@ -46,6 +80,8 @@ export class Tree {
       query.contains ? 'No key contains this.' : query.prefix ? 'No key begins with this.' : 'There are no keys yet.'));
     const focused = this.element.contains(document.activeElement) ? document.activeElement.dataset.path : null;
     this.element.replaceChildren(...rows);
+    if (this.#scrollTop !== null) this.element.scrollTop = this.#scrollTop;
+    this.#scrollTop = null;
     this.#mark();
     if (focused !== null) this.#items().find(item => item.dataset.path === focused)?.focus();
   }
@@ -53,6 +89,7 @@ export class Tree {
   /** Marks the key and opens the folders above it. */
   async select(key) {
     this.#selected = key;
+    if (key) this.#current = { path: key, isFolder: false };
     this.#mark();
     if (!key?.startsWith(this.#query.prefix) || this.element.querySelector('[aria-selected]')) return;
     this.#sought = key;
@@ -60,17 +97,23 @@ export class Tree {
   }
 
   /** @returns list items; an error is one too, and activating it tries again. */
-  async #rows(prefix, cursor, depth) {
+  async #rows(prefix, cursor, depth, part = 1) {
     const [query, signal] = [{ ...this.#query, prefix }, AbortSignal.any([this.#signal, this.#listing.signal])];
     try {
       const level = await listLevel(query, cursor, signal);
       const rows = await Promise.all(level.rows.map(row => this.#row(row, depth > 1 ? prefix : '', depth)));
       if (rows.length > 0 && !query.contains) rows.push(this.#measure(rows, query, cursor, depth, signal));
-      if (level.cursor) rows.push(this.#button('Show more …', depth, () => this.#rows(prefix, level.cursor, depth)));
-      return rows;
+      if (!level.cursor) return rows;
+      const more = () => this.#rows(prefix, level.cursor, depth, part + 1);
+      if (part < this.#parts.get(prefix)) return [...rows, ...await more()];
+      return [...rows, this.#button('Show more …', depth, () => {
+        this.#parts.set(prefix, part + 1);
+        return more();
+      })];
     } catch (error) {
       if (signal.aborted) return [];
-      return [this.#button(`${error.message} Try again`, depth, () => this.#rows(prefix, cursor, depth))];
+      if (error.type === 'forbidden') this.#forbidden(error);
+      return [this.#button(`${error.message} Try again`, depth, () => this.#rows(prefix, cursor, depth, part))];
     }
   }
 
@@ -120,6 +163,7 @@ export class Tree {
   async #open(item) {
     const { path } = item.dataset;
     this.#opened.add(path);
+    this.#remember();
     item.setAttribute('aria-expanded', 'true');
     const group = el('ul', { role: 'group' }, note('Loading …'));
     item.append(group);
@@ -135,7 +179,7 @@ export class Tree {
   async #activate(item) {
     if (!item) return;
     this.#focus(item);
-    if ('folder' in item.dataset) this.folder = item.dataset.path;
+    if ('folder' in item.dataset) this.#current = { path: item.dataset.path, isFolder: true };
     if (item.load) await item.load();
     else if (!('folder' in item.dataset)) this.#choose(item.dataset.path);
     else if (item.ariaExpanded === 'true') this.#close(item);
@@ -176,7 +220,16 @@ export class Tree {
     item.focus();
   }
 
+  #remember() {
+    if (this.#signal.aborted) return;
+    remember('tree', {
+      query: this.#query, opened: [...this.#opened], parts: [...this.#parts], current: this.#current,
+      scrollTop: this.#scrollTop ?? this.element.scrollTop,
+    });
+  }
+
   #mark() {
+    this.#remember();
     const items = this.#items();
     for (const item of items) {
       const isKey = !('folder' in item.dataset); // a key may have the name of a folder

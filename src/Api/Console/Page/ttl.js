@@ -15,24 +15,36 @@ export function expiryText(value) {
   return left <= 0 ? 'Expired' : `In ${duration(left)} (${time(value.expiresAt)})`;
 }
 
-/** @returns the element, and `read()`: seconds as text, or "none" for a key that never expires. */
-export function ttlFields(seconds = null) {
-  const unit = seconds === null
-    ? 'hours'
-    : ['days', 'hours', 'minutes'].find(name => seconds >= UNITS[name]) ?? 'seconds';
+/** The time of day counts too, because the monotonic clock may stop while the machine sleeps. */
+export const hasExpired = value => Boolean(value?.expiresAt)
+  && (secondsLeft(value) <= 0 || value.expiresAt - value.nodeTime <= Date.now() - value.readAtTimeOfDay);
+
+/** The query parameter that gives a write exactly the expiry of a value. */
+export const expiryQuery = ({ expiresAt }) => expiresAt ? `&expiresAt=${expiresAt.toISOString()}` : '';
+
+/**
+ * @param isOptional whether the time starts empty, which leaves the expiry of an existing key as it is.
+ * @returns the element, and `read()`: seconds as text, "none" for a key that never expires, or null for no change.
+ */
+export function ttlFields({ isOptional = false } = {}) {
   const amount = el('input', {
-    type: 'number', name: 'amount', min: '0.001', step: 'any', required: true, 'aria-label': 'Time',
-    value: seconds === null ? 1 : Math.max(1, Math.round(seconds / UNITS[unit])),
+    type: 'number', name: 'amount', min: '0.001', step: 'any', 'aria-label': 'Time',
+    ...isOptional ? { placeholder: 'Unchanged', autofocus: true } : { required: true, value: 1 },
   });
   const units = el('select', { 'aria-label': 'Unit' },
-    Object.keys(UNITS).map(name => el('option', { selected: name === unit }, name)));
+    Object.keys(UNITS).map(name => el('option', { selected: name === 'hours' }, name)));
   const expires = el('select', { name: 'expires', 'aria-label': 'Expiry', onchange: update },
-    el('option', { value: 'never' }, 'Never'), el('option', { value: 'after', selected: seconds !== null }, 'After'));
+    el('option', { value: 'never' }, 'Never'), el('option', { value: 'after', selected: isOptional }, 'After'));
   update();
   return {
     element: el('div', { class: 'field' }, 'Expires', el('span', { class: 'together' }, expires, amount, units)),
-    read: () => expires.value === 'never' ? 'none' : String(+(amount.value * UNITS[units.value]).toFixed(3)),
+    read,
   };
+
+  function read() {
+    if (expires.value === 'never') return 'none';
+    return amount.value === '' ? null : String(+(amount.value * UNITS[units.value]).toFixed(3));
+  }
 
   function update() {
     amount.hidden = amount.disabled = units.hidden = units.disabled = expires.value === 'never';

@@ -33,7 +33,8 @@ export async function readValue(key, signal, revision = 0) {
     // A number has 53 bits, and a revision 63. A proxy that compresses answers has put W/ before it.
     revision: BigInt(response.headers.get('ETag').replace(/^W\/|"/g, '')),
     expiresAt: expires && new Date(expires),
-    nodeTime: new Date(response.headers.get('Date')),
+    // The Date header has whole seconds, and may come from the clock of a proxy.
+    nodeTime: new Date(response.headers.get('Store-Time') ?? response.headers.get('Date')),
     readAt: performance.now(),
     readAtTimeOfDay: Date.now(),
   };

@@ -1,22 +1,17 @@
 // The view of changes: what happens to the keys of a prefix, as it happens.
 
-import { keyAddress } from './address.js';
+import { watchAddress } from './address.js';
 import { RequestError, newId } from './api.js';
+import { Changes } from './changes.js';
 import { el, setText } from './dom.js';
 import { events } from './events.js';
-import { membersOf, shortJson } from './json.js';
-import { count, prefixOf, visible } from './text.js';
+import { recall, remember } from './memory.js';
+import { prefixChoice } from './prefixes.js';
+import { onStatus, status } from './status.js';
+import { prefixOf } from './text.js';
 
-const KEPT = 300;
-const PREVIEW = 200;
 const PAUSE = 1500;
-const WORDS = {
-  put: ['+', 'Set'],
-  delete: ['−', 'Deleted'],
-  expire: ['×', 'Expired'],
-  clear: ['−', 'All keys deleted'],
-  resync: ['?', 'Some changes may be missing'],
-};
+const WATCHING = 'Watching.';
 
 /**
  * A browser has about six connections to a node for all its tabs, and a watch takes one. So only the tabs that were
@@ -27,96 +22,145 @@ const GLANCE = 500;
 const TAB = newId();
 const tabs = new BroadcastChannel('orleanskv.watch');
 
-export function showWatch(main, prefix, leaving) {
+/**
+ * The last watch, which continues where it was when the user returns to it: the `pattern` as typed, its `changes`, the
+ * id of the `last` event, the `resync` event to show once it has started over, and whether it `isPaused`.
+ */
+let watch = null;
+
+/** The address of the last watch in this tab. */
+export const lastWatchAddress = () => watchAddress(recall('watch') ?? '');
+
+/** @returns a function that watches another prefix. */
+export function showWatch(main, firstPattern, leaving) {
   const input = el('input', {
-    name: 'prefix', value: prefix, placeholder: 'Every key',
-    autocomplete: 'off', autocapitalize: 'off', spellcheck: 'false',
+    name: 'prefix', placeholder: 'Every key', autocomplete: 'off', autocapitalize: 'off', spellcheck: 'false',
   });
+  const allowed = prefixChoice(input);
   const state = el('p', { class: 'hint', role: 'status' });
-  const rows = el('tbody');
-  const table = el('table', { hidden: true }, el('thead', {}, el('tr', {},
-    ['Seen', 'Change', 'Key', 'Revision', 'Value'].map(name => el('th', { scope: 'col' }, name)))), rows);
-  const empty = el('div', { class: 'empty' }, el('p', {}, 'Changes appear here as they happen, newest first.'));
   const pause = el('button', { type: 'button', onclick: () => running ? stop() : start() });
+  const list = el('div', { class: 'changes' });
   let running = null;
   let connection = null;
+  let stateText = '';
   const newer = new Set(); // the tabs that have been used since this one was
   main.append(el('section', { class: 'watch' },
     el('h1', {}, 'Watch changes'),
-    el('form', { class: 'tools', onsubmit: event => { event.preventDefault(); rows.replaceChildren(); start(); } },
-      el('label', { class: 'field' }, 'Keys that begin with', input),
+    el('form', { class: 'tools', onsubmit: submit },
+      el('label', { class: 'field' }, 'Keys that begin with', input), allowed.element,
       el('button', { type: 'submit', class: 'main' }, 'Watch'), pause),
-    state, empty, table));
-  leaving.addEventListener('abort', stop);
+    state, list));
+  leaving.addEventListener('abort', () => running?.abort());
   tabs.addEventListener('message', ({ data }) => {
     newer.add(data);
     if (newer.size === HOLDERS) connection?.abort();
   }, { signal: leaving });
   document.addEventListener('visibilitychange', () => document.hidden || hold(), { signal: leaving });
-  start();
+  onStatus(() => say(stateText), leaving);
+  update(firstPattern);
+  return update;
+
+  function update(pattern) {
+    if (watch?.pattern !== pattern)
+      watch = { pattern, changes: new Changes(), last: null, resync: null, isPaused: false };
+    remember('watch', pattern);
+    input.value = pattern;
+    list.replaceChildren(...watch.changes.elements);
+    if (watch.isPaused) stop();
+    else start();
+  }
+
+  function submit(event) {
+    event.preventDefault();
+    if (input.value !== watch.pattern) location.hash = watchAddress(input.value);
+    else {
+      watch = null;
+      update(input.value);
+    }
+  }
+
+  /** The status of the node shows within seconds that it hangs, long before a heartbeat is overdue. */
+  function say(text) {
+    stateText = text;
+    const hangs = text === WATCHING && status.error?.status === 0;
+    setText(state, hangs ? 'The node does not answer. Changes appear when it is back.' : text);
+  }
 
   function hold() {
     newer.clear();
     tabs.postMessage(TAB);
   }
 
-  function stop() {
+  function stop(why = 'Paused. Changes appear when you continue.') {
     running?.abort();
     running = null;
-    setText(state, 'Paused. Changes are not shown until you continue.');
+    watch.isPaused = true;
+    say(why);
     setText(pause, 'Continue');
   }
 
   function start() {
     running?.abort();
     running = new AbortController();
+    watch.isPaused = false;
     setText(pause, 'Pause');
     hold();
-    follow(prefixOf(input.value), running.signal);
+    follow(running.signal);
   }
 
-  /** Resumes after the last event, at this node when it is back, so that nothing is missed. */
-  async function follow(name, signal) {
-    let last = null;
-    setText(state, 'Connecting …');
+  /** Resumes after the last event, at this node when it is back. */
+  async function follow(signal) {
+    say('Connecting …');
     while (!signal.aborted) {
       connection = new AbortController();
       const connected = AbortSignal.any([signal, connection.signal]);
       const isHeld = newer.size < HOLDERS;
       try {
-        const query = new URLSearchParams({ prefix: name, ...(last && { lastEventId: last }) });
-        if (last) setText(state, 'Watching.');
-        for await (const event of events(`/_/watch?${query}`, connected, isHeld ? 0 : GLANCE)) {
-          last = event.id ?? last;
-          setText(state, 'Watching.');
-          if (WORDS[event.name]) add(event.name, event.data);
-        }
-        if (isHeld) setText(state, 'The node has ended the watch. Connecting again …');
+        if (await receive(connected, isHeld ? 0 : GLANCE)) continue;
+        if (isHeld) say('The node has ended the watch. Connecting again …');
       } catch (error) {
-        if (signal.aborted) return;
         if (connected.aborted) continue;
         if (!(error instanceof RequestError)) throw error;
-        if (error.type === 'watch-gone') last = null;
-        setText(state, `${error.message} Connecting again …`);
-        if (error.status === 401 || error.status === 403) return setText(state, error.message);
+        if (!mayRetry(error)) return giveUp(error);
+        if (error.type === 'watch-gone') startOver(JSON.stringify({ reason: error.message }));
+        say(`${error.message} Connecting again …`);
       }
       await new Promise(resolve => { setTimeout(resolve, PAUSE); });
     }
   }
 
-  function add(name, data) {
-    const [sign, word] = WORDS[name];
-    const { revision, value = '', encoding, ...members } = membersOf(data);
-    const key = members.key && JSON.parse(members.key);
-    const text = encoding ? '(bytes)' : value.startsWith('"') ? JSON.parse(value) : shortJson(value, PREVIEW);
-    rows.prepend(el('tr', { 'data-event': name },
-      el('td', { class: 'time' }, new Date().toLocaleTimeString('en-GB', { timeStyle: 'long' })),
-      el('td', { class: 'change' }, el('span', { 'aria-hidden': 'true' }, sign), word),
-      el('td', { class: 'key' }, key && el('a', { href: keyAddress(key) }, el('bdi', {}, visible(key)))),
-      el('td', { class: 'number' }, revision === undefined ? '' : count(BigInt(revision))),
-      el('td', { class: 'preview' }, visible(text.length > PREVIEW ? `${text.slice(0, PREVIEW)}…` : text))));
-    while (rows.childElementCount > KEPT) rows.lastChild.remove();
-    table.hidden = false;
-    empty.hidden = true;
+  /** @returns whether to connect again immediately. */
+  async function receive(signal, glance) {
+    // A history watch delivers every kept revision, and reports those that it cannot deliver.
+    const parameters = { prefix: prefixOf(watch.pattern), history: true, lastEventId: watch.last };
+    const query = new URLSearchParams(Object.entries(parameters).filter(([, value]) => value));
+    for await (const event of events(`/_/watch?${query}`, signal, glance)) {
+      signal.throwIfAborted();
+      say(WATCHING);
+      if (event.name === 'resync') {
+        // Every existing key would follow, as if it had just been set.
+        startOver(event.data);
+        return true;
+      }
+      watch.last = event.id ?? watch.last;
+      if (event.name === 'ready' && watch.resync) watch.changes.add(watch.resync);
+      watch.changes.add(event);
+    }
+    return false;
+  }
+
+  function startOver(data) {
+    watch.last = null;
+    watch.resync = { name: 'resync', data };
+  }
+
+  function giveUp(error) {
+    const first = allowed.offer(error);
+    if (first && watch.pattern === '') location.replace(watchAddress(first));
+    stop(`Not watching. ${error.message}`);
   }
 }
+
+/** Any other rejection would only be repeated. */
+const mayRetry = error => error.status === 0 || error.status === 429 || error.status >= 500
+  || error.type === 'watch-gone';
