@@ -37,7 +37,9 @@ internal sealed class GrainKeyValueClient : IChangeClient
         string key, ReadOptions? options = null, CancellationToken cancellationToken = default)
     {
         if (options is { Consistency: Consistency.Local })
-            IgnoredOptions.Warn(this, "A get over Orleans", nameof(options.Consistency), "Read locally over HTTP.");
+            throw new ArgumentException(
+                "The client over Orleans has no local reads: omit Consistency.Local, or use the client over HTTP.",
+                nameof(options));
         var given = options.Checked();
         return await _calls.ReadAsync(Key.Existing(key).Text, given.Consistency, given.Deadline, cancellationToken)
             .ConfigureAwait(false);
@@ -46,7 +48,6 @@ internal sealed class GrainKeyValueClient : IChangeClient
     public async Task<WriteResult> ChangeAsync(BatchOperation operation, CancellationToken cancellationToken)
     {
         var prepared = operation.Prepare();
-        IgnoredOptions.Check(this, prepared);
         return await ChangeAsync(prepared.Identified(), cancellationToken).ConfigureAwait(false);
     }
 
@@ -62,9 +63,7 @@ internal sealed class GrainKeyValueClient : IChangeClient
         IReadOnlyList<BatchOperation> operations, TimeSpan? deadline = null,
         CancellationToken cancellationToken = default)
     {
-        var prepared = Array.ConvertAll(PreparedOperation.Of(operations), operation => operation.Identified());
-        OptionChecks.CheckDeadline(deadline, nameof(deadline));
-        IgnoredOptions.Check(this, prepared, deadline);
+        var prepared = Array.ConvertAll(PreparedOperation.Of(operations, deadline), each => each.Identified());
         return await ClientBatch.RunAsync(
             this, prepared, deadline ?? _options.Retry.Deadline, _time, ChangeAsync, cancellationToken)
             .ConfigureAwait(false);
@@ -74,7 +73,6 @@ internal sealed class GrainKeyValueClient : IChangeClient
         Transaction transaction, CancellationToken cancellationToken = default)
     {
         var (prepared, age) = (new PreparedTransaction(transaction), new RepeatAge(_time));
-        IgnoredOptions.Check(this, prepared.Then.Concat(prepared.Else), prepared.Deadline);
         var call = new TransactionCall(
             [.. prepared.If.Select(test => TransactionStep.From(test.Key, new(default, null, test.Condition)))],
             [.. prepared.Then.Select(step => TransactionStep.From(step.Key, step.Change))],
@@ -97,7 +95,7 @@ internal sealed class GrainKeyValueClient : IChangeClient
     public async Task<EntryPage> ListPageAsync(
         ListQuery query, bool values = false, CancellationToken cancellationToken = default)
     {
-        ArgumentNullException.ThrowIfNull(query);
+        OptionChecks.CheckPage(query, values);
         query = query.Checked() with { Limit = values ? Math.Min(query.Limit, KeysWithValues) : query.Limit };
         var page = StoreCalls.AnswerOf(await _calls.ListAsync(query, values, cancellationToken).ConfigureAwait(false));
         return new([.. page.Keys.Zip(page.Entries, EntryOf)], page.Cursor, Math.Max(page.Count, page.Keys.Count));

@@ -1,8 +1,8 @@
 namespace OrleansKv.Client;
 
 /// <summary>
-/// One operation on a key, for a batch or for <see cref="ChangeCalls.TryChangeAsync"/>. In a batch, the operation's own
-/// deadline is ignored, and that of the batch applies.
+/// One operation on a key, for a batch or for <see cref="ChangeCalls.TryChangeAsync"/>. An operation in a batch cannot
+/// have a deadline of its own.
 /// </summary>
 /// <param name="Key">The key that it reads or changes.</param>
 public abstract record BatchOperation(string Key)
@@ -33,7 +33,7 @@ public abstract record BatchOperation(string Key)
     /// <summary>Sets when the key expires; the condition fails if there is no such key.</summary>
     /// <param name="Key">The key that it changes.</param>
     /// <param name="TimeToLive">The time from now until the key expires, or null for no expiry.</param>
-    /// <param name="Options">Only the condition and the idempotency key are used.</param>
+    /// <param name="Options">The options of the change, without a time to live.</param>
     public sealed record Touch(string Key, TimeSpan? TimeToLive, WriteOptions? Options = null) : BatchOperation(Key)
     {
         internal override PreparedOperation Prepare() =>

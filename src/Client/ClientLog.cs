@@ -28,6 +28,10 @@ internal static partial class ClientLog
     [LoggerMessage(307, LogLevel.Warning, "The work of the leader of '{Name}' failed while it was being stopped.")]
     public static partial void StoppedWorkFailed(this ILogger logger, string name, Exception exception);
 
+    [LoggerMessage(309, LogLevel.Warning,
+        "The work of the leader of '{Name}' failed in an outage of the store, and runs again after the next win.")]
+    public static partial void WorkInterrupted(this ILogger logger, string name, Exception exception);
+
     [LoggerMessage(308, LogLevel.Information, "The client now knows these nodes: {Nodes}.")]
     public static partial void NodesLearned(this ILogger logger, string nodes);
 
@@ -64,7 +68,4 @@ internal static partial class ClientLog
     [LoggerMessage(316, LogLevel.Error,
         "A change listener threw an exception for the new settings under '{Prefix}': check their values.")]
     public static partial void SettingsRejected(this ILogger logger, string prefix, Exception exception);
-
-    [LoggerMessage(320, LogLevel.Warning, "{Call} ignores the option {Option}. {Advice}")]
-    public static partial void OptionIgnored(this ILogger logger, string call, string option, string advice);
 }

@@ -104,10 +104,22 @@ internal sealed class ConnectionSettings
         var wrong => throw new InvalidOperationException($"{name} must be true or false in '{wrong.Path}'."),
     };
 
+    /// <summary>
+    /// Returns the configuration key of a named connection string. If the exact name is not set, it may be spelled as
+    /// in an environment variable, such as "shop_kv" for "shop-kv".
+    /// </summary>
+    public static string PathOf(string name, params IConfiguration?[] configurations)
+    {
+        var words = string.Concat(name.Select(c => char.IsAsciiLetterOrDigit(c) ? c : '_'))
+            .Split('_', StringSplitOptions.RemoveEmptyEntries);
+        string[] paths = [$"ConnectionStrings:{name}", $"ConnectionStrings:{string.Join('_', words)}"];
+        return Array.Find(paths, path => configurations.Any(each => each?[path] is { Length: > 0 })) ?? paths[0];
+    }
+
     /// <summary>Looks up a named connection string. It counts as set by the later of its two sources.</summary>
     private static Setting? Find(Setting name, IConfiguration? root, IConfiguration? ofHost)
     {
-        var path = $"ConnectionStrings:{name.Value}";
+        var path = PathOf(name.Value, root, ofHost);
         if (root is not null && Setting.Read(root.GetSection(path)) is { } found)
             return found with { Source = Math.Max(found.Source, name.Source) };
         return ofHost?[path] is { Length: > 0 } text ? new(path, text, name.Source) : null;

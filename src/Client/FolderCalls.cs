@@ -52,7 +52,7 @@ public static class FolderCalls
         DeleteRangeAsync(client, range, progress: null, cancellationToken);
 
     internal static (FolderEntry[], string?) KeysOf(EntryPage page) =>
-        ([.. page.Entries.Select(entry => FolderEntry.OfKey(entry.Key, entry.Value))], page.Cursor);
+        ([.. page.Entries.Select(entry => FolderEntry.OfKey(entry.Key, entry.ValueOrNull))], page.Cursor);
 
     /// <summary>The results of the deletes that a client has sent for one step.</summary>
     /// <exception cref="OutcomeUnknownException">A delete may still be on its way.</exception>

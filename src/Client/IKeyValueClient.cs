@@ -95,14 +95,14 @@ public interface IKeyValueClient
     /// during the enumeration; each has the deadline of one operation.
     /// </summary>
     /// <param name="prefix">The prefix of the keys to list; empty: all.</param>
-    /// <param name="values">Whether the entries include their values.</param>
+    /// <param name="values">Whether the entries include their values. If not, reading one throws.</param>
     /// <exception cref="ArgumentException">No key can begin with the prefix; thrown by the call itself.</exception>
     /// <exception cref="StoreUnavailableException">No node answered a page in time.</exception>
     IAsyncEnumerable<KeyEntry> ListAsync(
         string prefix = "", bool values = false, CancellationToken cancellationToken = default);
 
     /// <summary>Reads one page of a key range. The methods of <see cref="RangeCalls"/> do the paging for you.</summary>
-    /// <param name="values">Whether the entries include their values.</param>
+    /// <param name="values">Whether the entries include their values. If not, reading one throws.</param>
     /// <exception cref="ArgumentException">The query is not valid.</exception>
     /// <exception cref="NotSupportedException">The node runs an older version that lists only by prefix.</exception>
     /// <exception cref="StoreUnavailableException">No node answered in time.</exception>

@@ -10,12 +10,14 @@ internal static class OptionChecks
 
     private static readonly WriteOptions Defaults = new();
 
-    /// <exception cref="ArgumentException">The deadline is not above 0.</exception>
+    /// <exception cref="ArgumentException">An option cannot be sent; the message says which.</exception>
     public static ReadOptions Checked(this ReadOptions? options)
     {
         options ??= new();
         CheckDeadline(options.Deadline, nameof(options));
-        return options;
+        return options.Consistency is < Consistency.Linearizable or > Consistency.Settled
+            ? throw new ArgumentException($"{options.Consistency} is not a level of consistency.", nameof(options))
+            : options;
     }
 
     /// <returns>The options to send. A negative revision cannot be encoded, and becomes 0, which no key has.</returns>
@@ -47,6 +49,14 @@ internal static class OptionChecks
                 "ResumeAfter must be the Token of an event, or null.", nameof(options));
         if (options.ToQuery("").Problem is { } problem) throw new ArgumentException(problem, nameof(options));
         return options;
+    }
+
+    /// <exception cref="ArgumentException">The query only counts, but values were requested.</exception>
+    public static void CheckPage(ListQuery query, bool values)
+    {
+        ArgumentNullException.ThrowIfNull(query);
+        if (values && query.Mode == ListMode.Count)
+            throw new ArgumentException("A count returns no entries: omit values.", nameof(values));
     }
 
     /// <exception cref="ArgumentException">The time is 0, negative, or longer than 100 years.</exception>

@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
-using System.Text;
 
 namespace OrleansKv.Client;
 
@@ -28,9 +27,10 @@ public static class PlainCalls
 
     /// <summary>Reads the text of a key, linearizably.</summary>
     /// <returns>
-    /// The stored bytes as UTF-8, with U+FFFD in place of invalid UTF-8; null if there is no such key. For a value
-    /// stored as JSON this is the JSON text, quotes included: read a JSON string with GetAsync&lt;string&gt;.
+    /// The stored bytes as UTF-8; null if there is no such key. For a value stored as JSON this is the JSON text,
+    /// quotes included: read a JSON string with GetAsync&lt;string&gt;.
     /// </returns>
+    /// <exception cref="InvalidDataException">The value is not UTF-8: use GetBytesAsync.</exception>
     /// <exception cref="StoreUnavailableException">No majority answered in time.</exception>
     public static Task<string?> GetStringAsync(
         this IKeyValueClient client, string key, CancellationToken cancellationToken = default) =>
@@ -41,9 +41,7 @@ public static class PlainCalls
     [OverloadResolutionPriority(-1)] // new(), null and default keep their meaning in the other overloads
     public static async Task<string?> GetStringAsync(
         this IKeyValueClient client, string key, ReadOptions? options, CancellationToken cancellationToken = default) =>
-        await FindAsync(client, key, options, cancellationToken).ConfigureAwait(false) is { } found
-            ? Encoding.UTF8.GetString(found.Value.Bytes.Span)
-            : null;
+        (await FindAsync(client, key, options, cancellationToken).ConfigureAwait(false))?.Value.ToText();
 
     /// <summary>Stores bytes as application/octet-stream.</summary>
     /// <param name="bytes">The bytes to store, at most 1 MiB. The call copies them.</param>

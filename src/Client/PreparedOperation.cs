@@ -13,9 +13,6 @@ internal readonly record struct PreparedOperation(
     /// </summary>
     public Condition Given { get; private init; }
 
-    /// <summary>Whether the caller's options have a time to live that this operation does not use.</summary>
-    public bool IgnoresTimeToLive { get; private init; }
-
     /// <param name="timeToLive">
     /// The time to live for an operation that sets the expiry; other operations take it from the options.
     /// </param>
@@ -30,6 +27,11 @@ internal readonly record struct PreparedOperation(
             throw new ArgumentException(
                 "The condition must not be Absent: a key that does not exist cannot be deleted or touched.",
                 nameof(options));
+        if (given.TimeToLive is not null && (operation.NeedsTtl || !operation.Has(Takes.Ttl)))
+            throw new ArgumentException(
+                $"A {operation.CallName} takes no TimeToLive in its options. "
+                + (operation.NeedsTtl ? "Pass it as the argument timeToLive." : "To delete later, use TouchAsync."),
+                nameof(options));
         OptionChecks.CheckTimeToLive(timeToLive, nameof(timeToLive));
         var ttl = (operation.NeedsTtl ? timeToLive : given.TimeToLive)?.TotalMilliseconds ?? 0;
         var change = operation.NewChange(
@@ -38,15 +40,16 @@ internal readonly record struct PreparedOperation(
         return new(valid, change, given.IdempotencyKey, given.Deadline)
         {
             Given = given.Condition,
-            IgnoresTimeToLive = given.TimeToLive is not null && (operation.NeedsTtl || !operation.Has(Takes.Ttl)),
         };
     }
 
     /// <summary>Validates the whole batch, so that nothing is sent if a part of it is invalid.</summary>
+    /// <param name="deadline">The deadline of the whole batch.</param>
     /// <exception cref="ArgumentException">An operation cannot be sent; the message says which.</exception>
-    public static PreparedOperation[] Of(IReadOnlyList<BatchOperation> operations)
+    public static PreparedOperation[] Of(IReadOnlyList<BatchOperation> operations, TimeSpan? deadline)
     {
         ArgumentNullException.ThrowIfNull(operations);
+        OptionChecks.CheckDeadline(deadline, nameof(deadline));
         if (operations.Count > OptionChecks.BatchOperations)
             throw new ArgumentException(
                 $"A batch has at most {OptionChecks.BatchOperations} operations; this one has {operations.Count}.",
@@ -57,7 +60,7 @@ internal readonly record struct PreparedOperation(
             try
             {
                 ArgumentNullException.ThrowIfNull(operations[i]);
-                prepared[i] = operations[i].Prepare();
+                prepared[i] = operations[i].Prepare().Within(deadline);
             }
             catch (ArgumentException e)
             {
@@ -66,6 +69,12 @@ internal readonly record struct PreparedOperation(
         }
         return prepared;
     }
+
+    /// <summary>Checks that this operation fits a batch or transaction with this deadline.</summary>
+    /// <exception cref="ArgumentException">The operation has a different deadline.</exception>
+    public PreparedOperation Within(TimeSpan? deadline) => Deadline is null || Deadline == deadline
+        ? this
+        : throw new ArgumentException("An operation has no Deadline of its own: set that of the whole call.");
 
     /// <summary>
     /// Returns the caller's idempotency key, or a new one. Call it once, so that all attempts share the key.

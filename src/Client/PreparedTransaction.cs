@@ -124,10 +124,10 @@ internal sealed class PreparedTransaction
             ? throw new ArgumentException("Compare with a revision above 0, a value, or Condition.Absent or Exists.")
             : (Key.Existing(given.Key), new WriteOptions { Condition = given.Condition }.Checked().Condition);
 
-    private static PreparedOperation Operation(BatchOperation operation)
+    private PreparedOperation Operation(BatchOperation operation)
     {
         ArgumentNullException.ThrowIfNull(operation);
-        var prepared = operation.Prepare();
+        var prepared = operation.Prepare().Within(Deadline);
         if (prepared.IdempotencyKey is not null)
             throw new ArgumentException("An operation has no idempotency key of its own: give the transaction one.");
         return prepared.Change is not { } change ? prepared : prepared with

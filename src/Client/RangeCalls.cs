@@ -13,7 +13,7 @@ public static class RangeCalls
     /// Lists the keys of a range. Each is read linearizably; the list as a whole is not a snapshot. Pages are fetched
     /// during the enumeration.
     /// </summary>
-    /// <param name="values">Whether the entries include their values.</param>
+    /// <param name="values">Whether the entries include their values. If not, reading one throws.</param>
     /// <param name="limit">The maximum number of keys, or null for all. The store reads no more than that.</param>
     public static IAsyncEnumerable<KeyEntry> ListRangeAsync(
         this IKeyValueClient client, KeyRange range, bool values = false, int? limit = null,
@@ -50,6 +50,7 @@ public static class RangeCalls
     /// Deletes the first key of a range and returns its entry. No two callers get the same entry. Concurrent callers
     /// are given different keys, so they may finish out of order.
     /// </summary>
+    /// <param name="range">The keys of the queue. The range must have a prefix, or both bounds.</param>
     /// <returns>Null if the range is empty.</returns>
     /// <exception cref="TakeUnknownException">
     /// The entry may have been deleted. The exception contains the entry, so that it is not lost.
@@ -58,6 +59,10 @@ public static class RangeCalls
         this IKeyValueClient client, KeyRange range, CancellationToken cancellationToken = default)
     {
         var query = QueryOf(client, range) with { Mode = ListMode.Next };
+        if (range.Prefix == "" && (string.IsNullOrEmpty(range.From) || range.To is null))
+            throw new ArgumentException(
+                "A take from this range could delete any key: give it the Prefix of a queue, or both From and To.",
+                nameof(range));
         while (true)
         {
             var page = await client.ListPageAsync(query, values: true, cancellationToken).ConfigureAwait(false);
@@ -124,7 +129,8 @@ public sealed class TakeUnknownException : KeyValueException
     public TakeUnknownException(KeyEntry entry, string reason)
         : base($"The key {entry.Key} may or may not have been taken: {reason}") => Data[nameof(Entry)] = new object?[]
         {
-            entry.Key, entry.Revision, entry.Value?.Bytes.ToArray(), entry.Value?.ContentType, entry.ExpiresAt,
+            entry.Key, entry.Revision, entry.ValueOrNull?.Bytes.ToArray(), entry.ValueOrNull?.ContentType,
+            entry.ExpiresAt,
         };
 
     /// <summary>The entry as it was before the delete.</summary>

@@ -5,8 +5,8 @@ public sealed record ReadOptions
 {
     /// <summary>
     /// The consistency of the read; linearizable by default. A Local read uses only the replica of the node that
-    /// answers, so its value may be stale, or may never have been committed. Over Orleans, a Local read is
-    /// linearizable. A Settled read determines the outcome of a change that ended as unknown.
+    /// answers, so its value may be stale, or may never have been committed. The client over Orleans rejects
+    /// Local. A Settled read determines the outcome of a change that ended as unknown.
     /// </summary>
     public Consistency Consistency { get; init; }
 

@@ -1,4 +1,6 @@
 using System.Runtime.CompilerServices;
+using System.Text;
+using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 
 namespace OrleansKv.Client;
@@ -94,10 +96,27 @@ public sealed record KeyHistory<T>(IReadOnlyList<KeyRevision<T>> Revisions, Hist
 /// <param name="Revision">The revision that the change gave the key.</param>
 /// <param name="Kind">What the change did.</param>
 /// <param name="Time">When the change was made; null: not recorded.</param>
-/// <param name="Value">
-/// The value; the type's default if the key was deleted or expired, or the value could not be deserialized.
-/// </param>
+/// <param name="Value">The deserialized value; unused if there is an error.</param>
 /// <param name="ExpiresAt">When the value was due to expire; null: never.</param>
 /// <param name="Error">Why the value could not be deserialized; null on success, or if there is no value.</param>
 public sealed record KeyRevision<T>(
-    long Revision, RevisionKind Kind, DateTimeOffset? Time, T? Value, DateTimeOffset? ExpiresAt, string? Error);
+    long Revision, RevisionKind Kind, DateTimeOffset? Time, T? Value, DateTimeOffset? ExpiresAt, string? Error)
+{
+    private readonly T? _value = Value;
+
+    /// <summary>The value; the type's default if the key was deleted or expired.</summary>
+    /// <exception cref="JsonException">The stored value could not be deserialized: see <see cref="Error"/>.</exception>
+    public T? Value
+    {
+        get => Error is null ? _value : throw new JsonException($"Revision {Revision} cannot be read. {Error}");
+        init => _value = value;
+    }
+
+    /// <summary>Replaces the generated method, which would make ToString throw.</summary>
+    private bool PrintMembers(StringBuilder builder)
+    {
+        var content = Error is null ? $"Value = {_value}" : $"Error = {Error}";
+        builder.Append($"Revision = {Revision}, Kind = {Kind}, Time = {Time}, {content}, ExpiresAt = {ExpiresAt}");
+        return true;
+    }
+}

@@ -61,7 +61,7 @@ public static class TransactionCalls
     /// <inheritdoc cref="GetManyAsync(IKeyValueClient, IEnumerable{string}, CancellationToken)"/>
     /// <param name="options">
     /// The consistency, and the deadline of each request. Settled first sends a settled read for each key. A snapshot
-    /// is always linearizable, even with Local. Name the type: a bare new() binds to the cancellation token.
+    /// cannot be Local. Name the type: a bare new() binds to the cancellation token.
     /// </param>
     [OverloadResolutionPriority(-1)] // new(), null and default keep their meaning in the other overloads
     public static async Task<IReadOnlyList<KeyEntry?>> GetManyAsync(
@@ -70,6 +70,9 @@ public static class TransactionCalls
     {
         ArgumentNullException.ThrowIfNull(client);
         var (gets, given) = (GetsOf(keys), options.Checked());
+        if (given.Consistency == Consistency.Local)
+            throw new ArgumentException(
+                "A snapshot of several keys is always linearizable: omit Consistency.Local.", nameof(options));
         if (given.Consistency == Consistency.Settled)
             await Parallel.ForEachAsync(
                 gets.Distinct(),
@@ -123,13 +126,13 @@ public static class TransactionCalls
         var entries = await GetManyAsync(client, keys, options, cancellationToken).ConfigureAwait(false);
         return [.. entries.Select(found => found is null
             ? null
-            : new Entry<T>(TypedCalls.Decode(found.Key, found.Value!, type), found.Revision, found.ExpiresAt))];
+            : new Entry<T>(TypedCalls.Decode(found.Key, found.Value, type), found.Revision, found.ExpiresAt))];
     }
 
     /// <summary>
     /// Reads keys, lets the function compute changes, and commits them if none of the keys has changed meanwhile.
     /// Otherwise it calls the function again with the new values. A client queues its own conflicting updates, so share
-    /// one client. By default, a key that is set loses its expiry: see <see cref="TransactionDraft.KeepExpiry"/>.
+    /// one client. A key that was read keeps its expiry, unless the function gives it a time to live.
     /// </summary>
     /// <param name="keys">The keys that the function may read. It may also write others.</param>
     /// <param name="update">
@@ -154,8 +157,8 @@ public static class TransactionCalls
 
     /// <summary>
     /// Reads keys, lets the function compute changes and a result, and commits the changes atomically. After a
-    /// conflict, it calls the function again. By default, a key that is set loses its expiry: see
-    /// <see cref="TransactionDraft.KeepExpiry"/>.
+    /// conflict, it calls the function again. A key that was read keeps its expiry, unless the function gives it a
+    /// time to live.
     /// </summary>
     /// <param name="update">
     /// Computes the changes. It must be synchronous: a write after an await would miss the commit.

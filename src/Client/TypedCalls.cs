@@ -13,7 +13,8 @@ namespace OrleansKv.Client;
 /// When the task of a set completes, the value is on the disks of a majority. All calls have the client's deadline, or
 /// that of the options. They throw an <see cref="ArgumentException"/> for an invalid key or option and for a value
 /// whose content would be lost in serialization, and a <see cref="RequestRefusedException"/> if a node rejects the
-/// request. A <see cref="Value"/> is stored and read unchanged. A read matches member names without regard to case.
+/// request. A <see cref="Value"/> is stored and read unchanged. A read matches member names without regard to case
+/// or word separators.
 /// </remarks>
 public static class TypedCalls
 {
@@ -87,10 +88,7 @@ public static class TypedCalls
             : null;
     }
 
-    /// <summary>
-    /// Stores the value as JSON. In strings inside the value, System.Text.Json writes U+FFFD in place of an unpaired
-    /// surrogate; a value that is itself such a string is rejected.
-    /// </summary>
+    /// <summary>Stores the value as JSON, replacing the key's value, media type and expiry.</summary>
     /// <returns>The new revision of the key.</returns>
     /// <exception cref="KeyValueException">The change did not commit, or its outcome is unknown.</exception>
     /// <exception cref="JsonException">The value cannot be written as JSON.</exception>
@@ -201,13 +199,31 @@ public static class TypedCalls
         }
     }
 
+    /// <summary>
+    /// Completes the new JSON of a value that was read as a type with what that type does not represent: the stored
+    /// media type, unknown members and the spelling of names.
+    /// </summary>
+    /// <exception cref="JsonException">A stored member cannot be kept.</exception>
+    internal static Value KeepRest<T>(string key, Value stored, Value updated, JsonTypeInfo<T> type)
+    {
+        if (typeof(T) == typeof(Value)) return updated;
+        try
+        {
+            return new(StoredMembers.Merge(stored, updated, type), stored.ContentType);
+        }
+        catch (JsonException e)
+        {
+            throw Named($"The key {key} was not updated", e);
+        }
+    }
+
     internal static JsonTypeInfo<T> InfoOf<T>(IKeyValueClient client)
     {
         ArgumentNullException.ThrowIfNull(client);
         if (typeof(T) == typeof(Value)) return (JsonTypeInfo<T>)(object)WrappedValues.Default.Value;
         var options = client.Json;
         if (!options.IsReadOnly && JsonSerializer.IsReflectionEnabledByDefault) Complete(options);
-        return (JsonTypeInfo<T>)options.GetTypeInfo(typeof(T));
+        return JsonContracts.Of<T>(options);
     }
 
     /// <summary>

@@ -24,7 +24,7 @@ public static class TypedStreams
         ArgumentNullException.ThrowIfNull(type);
         var entries = client.ListAsync(prefix, values: true, cancellationToken).Select(entry =>
         {
-            var (value, error) = TypedCalls.TryDecode(entry.Value!, type);
+            var (value, error) = TypedCalls.TryDecode(entry.Value, type);
             return new KeyEntry<T>(entry.Key, entry.Revision, value, entry.ExpiresAt, error);
         });
         return Detached.EnumerateAsync(entries, cancellationToken);

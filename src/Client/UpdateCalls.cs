@@ -14,28 +14,27 @@ public static class UpdateCalls
     private const int Rounds = 100;
 
     /// <summary>
-    /// Replaces the value of a key by one computed from it, without losing concurrent updates. By default, this removes
-    /// the key's expiry: see <see cref="UpdateOptions.KeepExpiry"/>.
+    /// Replaces the value of a key by one computed from it, without losing concurrent updates. The key keeps its media
+    /// type, the stored members that the type does not know, and its expiry unless the options have a time to live.
     /// </summary>
     /// <param name="update">
     /// Computes the new value from the current one (the type's default if there is no such key). May be called
     /// several times, so it must not have side effects. In a grain, it runs on the grain's scheduler. If it returns
     /// null, an absent key stays absent, and an existing key is set to JSON's null; it is not deleted.
     /// </param>
-    /// <param name="options">
-    /// The time to live and the deadline. A condition or idempotency key is ignored, with a warning in the log. Prefer
-    /// the overload with <see cref="UpdateOptions"/>.
-    /// </param>
+    /// <param name="options">The condition, the time to live and the deadline. An idempotency key is rejected.</param>
     /// <returns>
     /// The value that was stored, with its revision; null and the revision 0 if nothing was created.
     /// </returns>
     /// <exception cref="ConditionFailedException">
-    /// The condition of the UpdateOptions does not hold, or the update conflicted with other changes 100 times.
+    /// The condition does not hold, or the update conflicted with other changes 100 times.
     /// </exception>
     /// <exception cref="OutcomeUnknownException">
     /// The value may have been stored, or may still be. A second call may apply the function twice.
     /// </exception>
-    /// <exception cref="JsonException">The current value is not JSON of this type.</exception>
+    /// <exception cref="JsonException">
+    /// The current value is not JSON of this type, or has unknown members that cannot be kept.
+    /// </exception>
     [OverloadResolutionPriority(1)] // new() means options
     public static Task<Entry<T>> UpdateAsync<T>(
         this IKeyValueClient client, string key, Func<T?, T> update, WriteOptions? options = null,
@@ -47,7 +46,7 @@ public static class UpdateCalls
     public static Task<Entry<T>> UpdateAsync<T>(
         this IKeyValueClient client, string key, Func<T?, T> update, JsonTypeInfo<T> type,
         WriteOptions? options = null, CancellationToken cancellationToken = default) =>
-        UpdateAsync(client, key, update, type, UsedPartOf(client, options), cancellationToken);
+        UpdateAsync(client, key, update, type, OptionsOf(options), cancellationToken);
 
     /// <inheritdoc cref="UpdateAsync{T}(IKeyValueClient, string, Func{T, T}, WriteOptions?, CancellationToken)"/>
     [OverloadResolutionPriority(-1)] // new(), null and default mean WriteOptions
@@ -139,20 +138,17 @@ public static class UpdateCalls
         (T, Value?) Compute(ReadResult.Found? found)
         {
             var value = update(found is null ? default : TypedCalls.Decode(key, found.Value, type));
-            return (value, found is null && value is null ? null : TypedCalls.Encode(key, value, type));
+            if (found is null) return (value, value is null ? null : TypedCalls.Encode(key, value, type));
+            return (value, TypedCalls.KeepRest(key, found.Value, TypedCalls.Encode(key, value, type), type));
         }
     }
 
-    private static UpdateOptions UsedPartOf(IKeyValueClient client, WriteOptions? options)
+    private static UpdateOptions OptionsOf(WriteOptions? options) => options switch
     {
-        if (options is { Condition.Kind: not ConditionKind.Always })
-            IgnoredOptions.Warn(
-                client, nameof(UpdateAsync), nameof(options.Condition),
-                "Pass new UpdateOptions { Condition = ... } in place of WriteOptions.");
-        if (options?.IdempotencyKey is not null)
-            IgnoredOptions.Warn(
-                client, nameof(UpdateAsync), nameof(options.IdempotencyKey),
-                "A second call applies the function again: record the id in the value, and check for it there.");
-        return new() { TimeToLive = options?.TimeToLive, Deadline = options?.Deadline };
-    }
+        null => new(),
+        { IdempotencyKey: not null } => throw new ArgumentException(
+            "An update takes no idempotency key, because a second call computes another change. Record the id of the "
+            + "request in the value and check for it there, or use IncrementAsync or SetAsync.", nameof(options)),
+        _ => new() { Condition = options.Condition, TimeToLive = options.TimeToLive, Deadline = options.Deadline },
+    };
 }

@@ -7,6 +7,8 @@ namespace OrleansKv.Client;
 /// </remarks>
 public sealed record UpdateOptions
 {
+    private readonly bool? _keepsExpiry;
+
     /// <summary>
     /// What must be true of the value that is replaced, such as <see cref="Condition.Exists"/>. Otherwise the call
     /// throws a <see cref="ConditionFailedException"/>, without passing that value to the function.
@@ -14,14 +16,18 @@ public sealed record UpdateOptions
     public Condition Condition { get; init; }
 
     /// <summary>
-    /// Whether a key that exists keeps its time of expiry, or its lack of one. Default false: like a set, an update
-    /// replaces the expiry, so without a <see cref="TimeToLive"/> the key becomes permanent.
+    /// Whether a key that exists keeps its time of expiry, or its lack of one. Default: true, unless there is a
+    /// <see cref="TimeToLive"/>.
     /// </summary>
-    public bool KeepExpiry { get; init; }
+    public bool KeepExpiry
+    {
+        get => _keepsExpiry ?? TimeToLive is null;
+        init => _keepsExpiry = value;
+    }
 
     /// <summary>
-    /// The time until the key expires, above 0 and at most 100 years; null: never. With <see cref="KeepExpiry"/>, it
-    /// applies only if the update creates the key.
+    /// The time until the key expires, above 0 and at most 100 years. With <see cref="KeepExpiry"/>, it applies only if
+    /// the update creates the key.
     /// </summary>
     public TimeSpan? TimeToLive { get; init; }
 

@@ -14,7 +14,7 @@ public sealed record WriteOptions
 
     /// <summary>
     /// The time until the key expires, above 0 and at most 100 years; null: never. Used by a set, and by any other
-    /// change that creates its key.
+    /// change that creates its key. A delete or a touch rejects it.
     /// </summary>
     public TimeSpan? TimeToLive { get; init; }
 

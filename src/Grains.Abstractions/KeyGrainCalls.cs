@@ -22,7 +22,7 @@ public static class KeyGrainCalls
         this IKeyGrain key, string value, CancellationToken cancellationToken = default) =>
         (await key.TrySetAsync(value, cancellationToken)).EnsureCommitted(key.GetPrimaryKeyString());
 
-    /// <summary>Stores the text if the key exists.</summary>
+    /// <summary>Replaces the text of an existing key, which keeps its expiry and media type.</summary>
     /// <returns>The key's new revision.</returns>
     /// <exception cref="ConditionFailedException">There is no such key.</exception>
     /// <exception cref="KeyValueException">It did not commit, or the outcome is unknown.</exception>
@@ -62,10 +62,11 @@ public static class KeyGrainCalls
         this IKeyGrain key, string value, CancellationToken cancellationToken = default) =>
         Checked(key).ChangeAsync(TextChanges.Set(value), cancellationToken).OrUnknown();
 
-    /// <summary>Stores the text; the condition fails if there is no such key.</summary>
+    /// <summary>Replaces the text, but not the expiry or media type. The condition fails for an absent key.</summary>
     public static Task<KeyWrite> TryUpdateAsync(
         this IKeyGrain key, string value, CancellationToken cancellationToken = default) =>
-        Checked(key).ChangeAsync(TextChanges.Set(value, Condition.Exists), cancellationToken).OrUnknown();
+        TextChanges.UpdateAsync(
+            Value.FromText(value, nameof(value)), Checked(key).GetAsync, key.ChangeAsync, cancellationToken);
 
     /// <summary>Deletes the key; the condition fails if there is no such key.</summary>
     public static Task<KeyWrite> TryDeleteAsync(
@@ -88,9 +89,8 @@ public static class KeyGrainCalls
         Checked(key).ChangeAsync(TextChanges.Touch(expiresAt), cancellationToken).OrUnknown();
 
     /// <summary>Reads the value as text, linearizably.</summary>
-    /// <returns>
-    /// The bytes as UTF-8, with U+FFFD in place of invalid UTF-8; null if there is no such key.
-    /// </returns>
+    /// <returns>The bytes as UTF-8; null if there is no such key.</returns>
+    /// <exception cref="InvalidDataException">The value is not UTF-8: use GetAsync.</exception>
     /// <exception cref="StoreUnavailableException">No majority of the replicas answered in time.</exception>
     public static async Task<string?> GetTextAsync(
         this IKeyGrain key, CancellationToken cancellationToken = default) =>

@@ -29,7 +29,7 @@ public static class StoreGrainCalls
         this IStoreGrain store, string key, string value, CancellationToken cancellationToken = default) =>
         (await store.TrySetAsync(key, value, cancellationToken)).EnsureCommitted(key);
 
-    /// <summary>Stores the text if the key exists.</summary>
+    /// <summary>Replaces the text of an existing key, which keeps its expiry and media type.</summary>
     /// <returns>The key's new revision.</returns>
     /// <exception cref="ConditionFailedException">There is no such key.</exception>
     /// <exception cref="KeyValueException">It did not commit, or the outcome is unknown.</exception>
@@ -70,11 +70,15 @@ public static class StoreGrainCalls
         this IStoreGrain store, string key, string value, CancellationToken cancellationToken = default) =>
         Checked(store, key).ChangeAsync(key, TextChanges.Set(value), cancellationToken).OrUnknown();
 
-    /// <summary>Stores the text; the condition fails if there is no such key.</summary>
+    /// <summary>Replaces the text, but not the expiry or media type. The condition fails for an absent key.</summary>
     public static Task<KeyWrite> TryUpdateAsync(
-        this IStoreGrain store, string key, string value, CancellationToken cancellationToken = default) =>
-        Checked(store, key).ChangeAsync(key, TextChanges.Set(value, Condition.Exists), cancellationToken)
-            .OrUnknown();
+        this IStoreGrain store, string key, string value, CancellationToken cancellationToken = default)
+    {
+        Checked(store, key);
+        return TextChanges.UpdateAsync(
+            Value.FromText(value, nameof(value)), stop => store.GetAsync(key, stop),
+            (change, stop) => store.ChangeAsync(key, change, stop), cancellationToken);
+    }
 
     /// <summary>Deletes the key; the condition fails if there is no such key.</summary>
     public static Task<KeyWrite> TryDeleteAsync(
@@ -99,9 +103,8 @@ public static class StoreGrainCalls
         Checked(store, key).ChangeAsync(key, TextChanges.Touch(expiresAt), cancellationToken).OrUnknown();
 
     /// <summary>Reads the value as text, linearizably.</summary>
-    /// <returns>
-    /// The bytes as UTF-8, with U+FFFD in place of invalid UTF-8; null if there is no such key.
-    /// </returns>
+    /// <returns>The bytes as UTF-8; null if there is no such key.</returns>
+    /// <exception cref="InvalidDataException">The value is not UTF-8: use GetAsync.</exception>
     /// <exception cref="StoreUnavailableException">No majority of the replicas answered in time.</exception>
     public static async Task<string?> GetTextAsync(
         this IStoreGrain store, string key, CancellationToken cancellationToken = default) =>

@@ -1,4 +1,3 @@
-using System.Text;
 using Orleans.Runtime;
 
 namespace OrleansKv.Grains;
@@ -8,9 +7,36 @@ namespace OrleansKv.Grains;
 /// </summary>
 internal static class TextChanges
 {
+    /// <summary>How many conflicts with other writers an update survives.</summary>
+    private const int Rounds = 100;
+
     /// <exception cref="ArgumentException">The text cannot be stored; the message says why.</exception>
-    public static KeyChange Set(string value, Condition condition = default) =>
-        KeyChange.From(Change.Set(NewId(), Value.FromText(value, nameof(value)), condition));
+    public static KeyChange Set(string value) =>
+        KeyChange.From(Change.Set(NewId(), Value.FromText(value, nameof(value))));
+
+    /// <summary>Replaces the bytes of an existing key by a compare-and-set that keeps its expiry and type.</summary>
+    /// <exception cref="ArgumentException">The key holds JSON, and the new value is not JSON.</exception>
+    public static async Task<KeyWrite> UpdateAsync(
+        Value value, Func<CancellationToken, Task<KeyRead>> get,
+        Func<KeyChange, CancellationToken, Task<KeyWrite>> change, CancellationToken cancellation)
+    {
+        for (var round = 0; round < Rounds; round++)
+        {
+            var read = await ResultOfAsync(get(cancellation));
+            if (read is ReadResult.Unavailable(var reason)) return KeyWrite.From(new WriteResult.NotApplied(reason));
+            if (read is not ReadResult.Found found) return KeyWrite.From(new WriteResult.ConditionFailed(null));
+            if (ValueJson.IsJson(found.Value.ContentType) && !ValueJson.IsWellFormed(value.Bytes.Span))
+                throw new ArgumentException(
+                    "The key holds JSON, and the text is not JSON: use SetAsync to change its type.", nameof(value));
+
+            var set = Change.Set(
+                NewId(), new(value.Bytes, found.Value.ContentType), Condition.At(found.Revision),
+                found.ExpiresAt?.ToUnixTimeMilliseconds() ?? 0);
+            var written = await change(KeyChange.From(set), cancellation).OrUnknown();
+            if (written.Kind != WriteKind.ConditionFailed) return written;
+        }
+        return KeyWrite.From(new WriteResult.NotApplied("Too many concurrent changes of this key; try again."));
+    }
 
     public static KeyChange Delete() => KeyChange.From(Change.Delete(NewId()));
 
@@ -42,16 +68,18 @@ internal static class TextChanges
     }
 
     /// <exception cref="StoreUnavailableException">No node, or no majority, answered in time.</exception>
-    public static async Task<string?> TextOfAsync(Task<KeyRead> call)
+    public static async Task<string?> TextOfAsync(Task<KeyRead> call) =>
+        (await ResultOfAsync(call).ConfigureAwait(false)).OrThrow()?.Value.ToText();
+
+    private static async Task<ReadResult> ResultOfAsync(Task<KeyRead> call)
     {
         try
         {
-            var read = await call.ConfigureAwait(false);
-            return read.ToResult().OrThrow() is { } found ? Encoding.UTF8.GetString(found.Value.Bytes.Span) : null;
+            return (await call.ConfigureAwait(false)).ToResult();
         }
         catch (Exception e) when (e is OrleansException or TimeoutException)
         {
-            throw new StoreUnavailableException(e.Message);
+            return new ReadResult.Unavailable(e.Message);
         }
     }
 

@@ -93,8 +93,7 @@ internal sealed class LocalClient(
         IReadOnlyList<BatchOperation> operations, TimeSpan? deadline = null,
         CancellationToken cancellationToken = default)
     {
-        var prepared = PreparedOperation.Of(operations);
-        OptionChecks.CheckDeadline(deadline, nameof(deadline));
+        var prepared = PreparedOperation.Of(operations, deadline);
         foreach (var operation in prepared) KeyOf(operation.Key.Text, nameof(operations));
         // Copy the values now: an operation may wait for its turn while the caller reuses its array.
         prepared = Array.ConvertAll(prepared, operation => operation.Identified(node.Engine.Ids));
@@ -119,7 +118,7 @@ internal sealed class LocalClient(
     public async Task<EntryPage> ListPageAsync(
         ListQuery query, bool values = false, CancellationToken cancellationToken = default)
     {
-        ArgumentNullException.ThrowIfNull(query);
+        OptionChecks.CheckPage(query, values);
         var valid = query.Checked();
         var ended = await RunAsync<ListResult>(
             new("list", Repetition.Read),

@@ -183,6 +183,17 @@ public sealed class ArgumentTests : IDisposable
         Assert.Contains("carts/7", e.Message);
     }
 
+    [Fact]
+    public void A_CA_file_that_would_not_be_used_is_rejected()
+    {
+        var e = Assert.Throws<ArgumentException>(() => new HttpKeyValueClient("127.0.0.1:1;CaFile=ca.crt"));
+        Assert.Contains("https://", e.Message);
+        var options = new OrleansKvHttpOptions { Nodes = { "https://a:1" }, CaFile = "ca.crt" };
+        options.CreateHandler = () => _net;
+        e = Assert.Throws<ArgumentException>(() => new HttpKeyValueClient(options));
+        Assert.Contains("CreateHandler", e.Message);
+    }
+
     private async Task RefusedAsync(string why, WriteOptions options)
     {
         var e = await Assert.ThrowsAsync<ArgumentException>(() => _client.TrySetAsync("k", Text, options));

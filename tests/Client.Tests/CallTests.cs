@@ -154,7 +154,9 @@ public abstract partial class CallTests
         Assert.Equal(Enumerable.Range(0, 250).Select(i => $"k{i:000}"), entries.Select(e => e.Key));
         Assert.Equal([255, 7], entries[7].Value!.Bytes.ToArray());
         Assert.Equal(Value.Binary, entries[7].Value!.ContentType);
-        Assert.Null((await Client.ListAsync().FirstAsync()).Value);
+        var bare = await Client.ListAsync().FirstAsync();
+        Assert.Contains("values: true", Assert.Throws<InvalidOperationException>(() => bare.Value).Message);
+        Assert.Contains("k000", bare.ToString());
     }
 
     [Fact]

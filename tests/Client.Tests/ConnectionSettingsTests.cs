@@ -19,6 +19,8 @@ public sealed class ConnectionSettingsTests
     [InlineData("Kv:Nodes:0=a:1 > Kv:ConnectionString=x:1,y:1", "x:1,y:1")]
     [InlineData("Kv:ConnectionString=a:1 > Kv:Nodes=x:1", "x:1")]
     [InlineData("Kv:ConnectionString=a:1 ConnectionStrings:kv=x:1 > Kv:ConnectionName=kv", "x:1")]
+    [InlineData("Kv:ConnectionName=shop-kv ConnectionStrings:shop_kv=x:1", "x:1")]
+    [InlineData("Kv:ConnectionName=shop-kv ConnectionStrings:shop-kv=a:1 > ConnectionStrings:shop_kv=x:1", "a:1")]
     [InlineData("Kv:ConnectionName=kv > Kv:Nodes=a:1 > ConnectionStrings:kv=x:1", "a:1")]
     [InlineData("Kv:ConnectionName=kv > Kv:ConnectionString=a:1 > ConnectionStrings:kv=x:1", "a:1")]
     [InlineData("Kv:ConnectionName=kv Kv:Nodes=a:1 > ConnectionStrings:kv=x:1", "x:1")]

@@ -57,7 +57,7 @@ public sealed class FirstReleaseTests
         Assert.Equal(1, await client.IncrementAsync("n", cancellation: go));
         await Assert.ThrowsAsync<ConditionFailedException>(() =>
             client.SetAsync("n", 5, new WriteOptions { Condition = Condition.Absent }, cancellation: go));
-        Assert.Null(Assert.Single(await client.ListAsync(cancellation: go).ToListAsync()).Value);
+        Assert.Null(Assert.Single(await client.ListAsync(cancellation: go).ToListAsync()).ValueOrNull);
         var status = await client.GetStatusAsync(cancellation: go);
         Assert.Equal("standalone", (status with { Silo = "none" }).Mode);
     }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
@@ -5,6 +6,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 using OpenTelemetry.Metrics;
 using OpenTelemetry.Trace;
 using OrleansKv.Client.Tests.Support;
@@ -38,6 +40,43 @@ public sealed class HostingTests
         var checks = (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Entries;
         Assert.Equal(HealthStatus.Healthy, checks["orleanskv-client"].Status);
         Assert.Equal(HealthStatus.Unhealthy, checks["orleanskv-client-eu"].Status);
+    }
+
+    [Theory]
+    [InlineData(null, "portable:1"), InlineData("exact:1", "exact:1")]
+    public void A_connection_string_may_be_spelled_as_an_environment_variable(string? exact, string expected)
+    {
+        _builder.Configuration["ConnectionStrings:shop-kv"] = exact;
+        _builder.Configuration["ConnectionStrings:shop_kv"] = "portable:1";
+        _builder.AddOrleansKvClient("shop-kv");
+        using var host = _builder.Build();
+        Assert.Equal([expected], host.Services.GetRequiredService<IOptions<OrleansKvHttpOptions>>().Value.Nodes);
+    }
+
+    [Fact]
+    public async Task Status_polls_start_no_trace_and_an_absent_key_is_no_error()
+    {
+        await using var cluster = await KvCluster.StartAsync();
+        var (spans, parents) = (new ConcurrentQueue<Activity>(), new ConcurrentDictionary<string, string?>());
+        using var listener = new ActivityListener
+        {
+            ShouldListenTo = source => source.Name is "System.Net.Http" or OrleansKvDiagnostics.ActivitySourceName,
+            Sample = (ref ActivityCreationOptions<ActivityContext> _) => ActivitySamplingResult.AllDataAndRecorded,
+            ActivityStarted = spans.Enqueue,
+        };
+        ActivitySource.AddActivityListener(listener);
+        cluster.A.Fault = (context, next) =>
+        {
+            parents[$"{context.Request.Path}"] = context.Request.Headers.TraceParent;
+            return next();
+        };
+
+        Assert.Null(await cluster.Client(o => o.LearnNodes = true).GetStringAsync("absent"));
+        await Poll.UntilAsync("the client polls the status", () => parents.ContainsKey("/_/cluster"));
+
+        var span = Assert.Single(spans);
+        Assert.Equal(("get", ActivityStatusCode.Unset), (span.OperationName, span.Status));
+        Assert.Equal((span.Id, null), (parents["/absent"], parents["/_/cluster"]));
     }
 
     [Fact]

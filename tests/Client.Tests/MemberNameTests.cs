@@ -44,7 +44,7 @@ public sealed partial class MemberNameTests
         Assert.All(read, flag => Assert.Equal(Ada, flag));
 
         await store.UpdateAsync("k", flag => flag! with { Percent = flag.Percent + 1 }, type);
-        Assert.Equal("""{"On":true,"Percent":26,"User":"ada"}""", await store.GetStringAsync("k"));
+        Assert.Equal("""{"on":true,"percent":26,"user":"ada"}""", await store.GetStringAsync("k"));
         Assert.Equal(Ada with { Percent = 26 }, await store.GetAsync("k", CamelCase.Default.Flag));
     }
 
@@ -68,15 +68,14 @@ public sealed partial class MemberNameTests
 
     [Theory]
     [InlineData(JsonSerializerDefaults.General), InlineData(JsonSerializerDefaults.Web)]
-    public void Word_separators_are_ignored_only_under_a_policy_that_has_them_and_without_a_better_match(
-        JsonSerializerDefaults defaults)
+    public void Word_separators_are_ignored_unless_there_is_a_better_match(JsonSerializerDefaults defaults)
     {
         var kebab = Info<Account[]>(new(defaults) { PropertyNamingPolicy = JsonNamingPolicy.KebabCaseUpper });
         Assert.Equal("ada", NameIn("""[{"userName":"ada"}]""", kebab));
         Assert.Equal("ada", NameIn("""[{"user_name":"ada"}]""", kebab));
         Assert.Equal("ada", NameIn("""[{"user-name":"ada","userName":"bob"}]""", kebab));
         Assert.Null(NameIn("""[{"_userName":"ada"}]""", kebab));
-        Assert.Null(NameIn("""[{"user_name":"ada"}]""", Info<Account[]>(new(defaults))));
+        Assert.Equal("ada", NameIn("""[{"user_name":"ada"}]""", Info<Account[]>(new(defaults))));
 
         static string? NameIn(string json, JsonTypeInfo<Account[]> type) => Json(json).ToObject(type)![0].UserName;
     }
@@ -207,6 +206,9 @@ public sealed partial class MemberNameTests
         {
             Assert.Contains(advice, (await Assert.ThrowsAsync<JsonException>(() => store.GetAsync<T>(key))).Message);
             Assert.Contains(advice, (await store.ListAsync<T>(key).SingleAsync()).Error);
+            var revision = (await store.GetHistoryAsync<T>(key)).Revisions[0];
+            Assert.Contains(advice, Assert.Throws<JsonException>(() => revision.Value).Message);
+            Assert.Contains(advice, revision.ToString());
         }
     }
 

@@ -60,7 +60,7 @@ public sealed partial class PageTests
         Assert.Equal(["tea", "cup", "pot"], cart!.Items);
 
         await store.UpdateAsync<Cart>("carts/ada", old => new([.. old!.Items, "lid"]),
-            new UpdateOptions { Condition = Condition.Exists, KeepExpiry = true });
+            new UpdateOptions { Condition = Condition.Exists });
         Assert.Equal("lid", (await store.GetAsync<Cart>("carts/ada"))!.Items[^1]);
 
         var stopping = CancellationToken.None;

@@ -33,7 +33,8 @@ public sealed class RangeTests
         var net = new Scripted();
         net.ThenBody(200, """{"keys":[{"key":"a","revision":1}],"cursor":null,"complete":true}""");
         using var client = net.Client();
-        await Assert.ThrowsAsync<NotSupportedException>(() => net.RunAsync(client.TakeAsync(new() { From = "b" })));
+        await Assert.ThrowsAsync<NotSupportedException>(
+            () => net.RunAsync(client.TakeAsync(new() { From = "b", To = "c" })));
     }
 
     [Fact]

@@ -1,8 +1,14 @@
+using System.Collections;
+using System.Collections.Immutable;
+using System.Collections.Specialized;
 using System.Numerics;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+using System.Xml;
+using Newtonsoft.Json.Linq;
 using OrleansKv.Client.Tests.Support;
 
 namespace OrleansKv.Client.Tests;
@@ -29,6 +35,21 @@ public sealed partial class TypedValueTests
         Refused(new StringBuilder("text"), "pass a string");
         Refused(new MemoryStream([1]), "SetBytesAsync");
         Refused(new Stack<int>([1, 2]), "use a list");
+        Refused(new Undo([1, 2]), "use a list");
+        Refused(new Stack(new List<int> { 1, 2 }), "use a list");
+        Refused<IImmutableStack<int>>(ImmutableStack.Create(1, 2), "use a list");
+        Refused(JObject.Parse("""{"name":"Ada","age":36}"""), "JsonNode.Parse");
+        Refused(new JArray(11, 22), "JsonNode.Parse");
+        Refused<object>(new JValue(1), "JsonNode.Parse");
+        Refused(new XmlDocument().CreateElement("a"), "OuterXml");
+        Refused(new NameValueCollection { ["color"] = "blue" }, "use a dictionary");
+        Refused(Enumerable.Range(1, 3).GroupBy(n => n % 2), "key of a group");
+        Refused<object>(Enumerable.Range(1, 3).ToLookup(n => n % 2), "key of a group");
+        Refused(new Page { Total = 7 }, "drops its member Total");
+        Refused<List<int>>(new Page { Total = 7 }, "drops its member Total");
+        Refused(new Headers { Source = "web" }, "drops its member Source");
+        Refused("half \ud800", "surrogate");
+        Refused(new Dictionary<string, int> { ["half \ud800"] = 1 }, "surrogate");
         Assert.Throws<ArgumentNullException>(() => Value.FromJson<Value?>(null));
         Refused<Func<int>>(() => 1, "plain data");
         Assert.Throws<ArgumentException>(() => Value.FromJson(new() { Count = 2 }, WithMetadata.Default.WithField));
@@ -57,6 +78,13 @@ public sealed partial class TypedValueTests
         Kept(new Cached { Name = "ada", Secret = "x" });
         Kept(new WithField());
         Kept(new object());
+        Kept(new Page { 1, 2 });
+        Kept(new Bag([1, 2]));
+        Kept<IEnumerable<int>>(new Undo([1, 2]));
+        Kept<IEnumerable<int>>(Enumerable.Range(1, 3).GroupBy(n => n % 2).First());
+        Kept<object>(Twice(1));
+        Kept(new Box<ImmutableArray<int>?>([1]));
+        Kept(new Dictionary<string, string> { ["\ufffd"] = "\ufffd \ud83d\ude00" });
         Kept(new Box<Task?>(null));
         Kept(new Box<Value>(Value.FromText("inside")));
         Kept(JsonNode.Parse("""{"a":[1]}"""));
@@ -68,6 +96,12 @@ public sealed partial class TypedValueTests
         foreach (var type in new[] { WithMetadata.Default.Dog, OnlyWritten.Default.Dog })
             Assert.Equal(
                 JsonSerializer.SerializeToUtf8Bytes(new("Rex", 3), type), Value.FromJson(new("Rex", 3), type).Bytes);
+
+        static IEnumerable<int> Twice(int number)
+        {
+            yield return number;
+            yield return number;
+        }
 
         static void Kept<T>(T value, JsonSerializerOptions? options = null) => Assert.Equal(
             JsonSerializer.Serialize(value, options ?? JsonSerializerOptions.Web),
@@ -90,7 +124,40 @@ public sealed partial class TypedValueTests
         }
     }
 
+    /// <summary>A file-based app has such an empty resolver, because it is built without reflection.</summary>
+    [Fact]
+    public async Task A_type_without_metadata_fails_with_both_remedies()
+    {
+        var json = new JsonSerializerOptions { TypeInfoResolver = JsonTypeInfoResolver.Combine() };
+        using var store = new HttpKeyValueClient(new OrleansKvHttpOptions { Nodes = { "127.0.0.1:1" }, Json = json });
+        var e = await Assert.ThrowsAsync<NotSupportedException>(() => store.SetAsync("n", 5));
+        Assert.Contains("#:property PublishAot=false", e.Message);
+        Assert.Contains("JsonSerializerContext", e.Message);
+        Assert.Equal(e.Message, Assert.Throws<NotSupportedException>(() => Value.FromJson(5, json)).Message);
+    }
+
     private sealed record Box<T>(T Content);
+
+    private sealed class Undo(IEnumerable<int> steps) : Stack<int>(steps);
+
+    private sealed class Page : List<int>
+    {
+        public int Total { get; set; }
+    }
+
+    private sealed class Headers : Dictionary<string, string>
+    {
+        public string? Source { get; set; }
+    }
+
+    private sealed class Bag(List<int> items) : IEnumerable<int>
+    {
+        public List<int> Items { get; } = items;
+
+        public IEnumerator<int> GetEnumerator() => Items.GetEnumerator();
+
+        IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
+    }
 
     private record Animal(string Name);
 

@@ -1,4 +1,3 @@
-using Microsoft.Extensions.Logging;
 using OrleansKv.Client.Tests.Support;
 
 namespace OrleansKv.Client.Tests;
@@ -41,32 +40,6 @@ public sealed class UpdateTests
         Assert.Equal(revision + 1, (await store.UpdateAsync<string?>("k", _ => null)).Revision);
         Assert.Equal("null", await store.GetStringAsync("k"));
         Assert.NotEqual(0, (await store.UpdateAsync<int>("zero", n => n)).Revision);
-    }
-
-    [Fact]
-    public async Task An_ignored_option_is_logged_once_and_the_call_works_as_released()
-    {
-        await using var cluster = await KvCluster.StartAsync();
-        using var log = new NodeLog(LogLevel.Warning);
-        var store = cluster.Client(logger: log.CreateLogger("client"));
-        await store.UpdateAsync<int>("used", n => n, new() { TimeToLive = Hour, Deadline = Hour });
-        Assert.Empty(log.Errors);
-
-        for (var i = 0; i < 2; i++)
-            await store.UpdateAsync<int>("k", n => n + 1, new() { Condition = Condition.Exists, IdempotencyKey = "a" });
-        Assert.Equal(2, await store.GetAsync<int>("k"));
-        await store.TouchAsync("k", null, new() { TimeToLive = Hour });
-        await store.BatchAsync([new BatchOperation.Increment("k", 1, new() { Deadline = Hour })]);
-        await store.TransactAsync(new Transaction().Then(new BatchOperation.Delete("k", new() { TimeToLive = Hour })));
-
-        string[] expected =
-        [
-            "UpdateAsync ignores the option Condition", "UpdateAsync ignores the option IdempotencyKey",
-            "A touch ignores the option TimeToLive",
-            "An operation in a batch or transaction ignores the option Deadline",
-            "A delete ignores the option TimeToLive",
-        ];
-        Assert.Equal(expected, log.Errors.Select(line => line.Split('.')[0]));
     }
 
     [Fact]

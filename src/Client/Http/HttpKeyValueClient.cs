@@ -51,8 +51,6 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IFolder
 #pragma warning disable RS0030 // the default for a caller without a clock of its own
         _pool = new(options, logger ?? NullLogger.Instance, time ?? TimeProvider.System, random);
 #pragma warning restore RS0030
-        if (options is { CaFile: not null, CreateHandler: not null })
-            IgnoredOptions.Warn(this, "A client with CreateHandler", "CaFile", "Let your handler trust the CA.");
     }
 
     /// <inheritdoc/>
@@ -118,9 +116,7 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IFolder
         IReadOnlyList<BatchOperation> operations, TimeSpan? deadline = null,
         CancellationToken cancellationToken = default)
     {
-        var prepared = PreparedOperation.Of(operations);
-        OptionChecks.CheckDeadline(deadline, nameof(deadline));
-        IgnoredOptions.Check(this, prepared, deadline);
+        var prepared = PreparedOperation.Of(operations, deadline);
         if (prepared.Length == 0) return [];
         long? start = null;
         return await new BatchSender(SendPartAsync).ResultsAsync(prepared).ConfigureAwait(false);
@@ -143,7 +139,6 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IFolder
         Transaction transaction, CancellationToken cancellationToken = default)
     {
         var prepared = new PreparedTransaction(transaction);
-        IgnoredOptions.Check(this, prepared.Then.Concat(prepared.Else), prepared.Deadline);
         var sending = _pool.SendAsync(
             PreparedTransaction.Name, TransactionRequests.Request(prepared), prepared.Deadline, cancellationToken,
             _routingKeys.Choose(prepared));
@@ -159,7 +154,7 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IFolder
     public async Task<EntryPage> ListPageAsync(
         ListQuery query, bool values = false, CancellationToken cancellationToken = default)
     {
-        ArgumentNullException.ThrowIfNull(query);
+        OptionChecks.CheckPage(query, values);
         var request = KeyListing.Page(query.Checked(), values);
         return KeyListing.Read(
             query, ReplyMap.Body(await SendAsync("list", request, null, cancellationToken).ConfigureAwait(false)));
@@ -238,7 +233,6 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IFolder
     private async Task<WriteResult> ChangeAsync(BatchOperation operation, CancellationToken cancellationToken)
     {
         var prepared = operation.Prepare();
-        IgnoredOptions.Check(this, prepared);
         CheckMediaType(prepared.Change!.Value);
         var (row, request) = (prepared.Change.Operation, KeyRequests.Change(prepared));
         var sending = _pool.SendAsync(row.CallName, request, prepared.Deadline, cancellationToken, prepared.Key);

@@ -65,8 +65,9 @@ public sealed class OrleansKvHttpOptions
 
     /// <summary>
     /// A file with the certificates of the cluster's CA (ca.crt), for nodes with TLS. Null: the CAs that the operating
-    /// system trusts. Read again for each new connection. Not used with <see cref="CreateHandler"/>.
+    /// system trusts. Read again for each new connection. Cannot be combined with <see cref="CreateHandler"/>.
     /// </summary>
+    [UsedCaFile]
     public string? CaFile { get; set; }
 
     /// <summary>
@@ -164,6 +165,22 @@ internal sealed class ApplicationNameAttribute : ValidationAttribute
         value is string name && !Applications.IsName(name)
             ? new($"{validationContext.DisplayName} is '{name}'. {Applications.NameRule}")
             : null;
+}
+
+/// <summary>Validates that the client would use its CA file.</summary>
+internal sealed class UsedCaFileAttribute : ValidationAttribute
+{
+    protected override ValidationResult? IsValid(object? value, ValidationContext validationContext)
+    {
+        if (value is null) return null;
+        var name = validationContext.DisplayName;
+        var options = (OrleansKvHttpOptions)validationContext.ObjectInstance;
+        if (options.CreateHandler is not null)
+            return new($"{name} has no effect with CreateHandler: remove it, and let your handler trust the CA.");
+        return options.Nodes.Count > 0 && options.Nodes.All(n => Server.FromAddress(n) is { IsEncrypted: false })
+            ? new($"{name} has no effect without TLS: write https:// before the addresses of the nodes, or remove it.")
+            : null;
+    }
 }
 
 /// <summary>

@@ -1,5 +1,4 @@
 using System.Reflection;
-using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.Metrics;
 using OrleansKv.Client;
@@ -41,12 +40,13 @@ public static class OrleansKvClientHosting
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrEmpty(connectionName);
         var (services, configuration) = (builder.Services, builder.Configuration);
-        var (name, path) = (key ?? Options.Options.DefaultName, $"ConnectionStrings:{connectionName}");
+        var name = key ?? Options.Options.DefaultName;
         // The string is read late, because a test's host adds its configuration after the registration.
         services.AddOptions<OrleansKvHttpOptions>(name)
             .Configure(options =>
             {
-                if (configuration.GetConnectionString(connectionName) is { } text) options.Connect(text, path);
+                var path = ConnectionSettings.PathOf(connectionName, configuration);
+                if (configuration[path] is { } text) options.Connect(text, path);
                 string[] ofString = [.. options.Nodes];
                 configure?.Invoke(options);
 
@@ -60,8 +60,9 @@ public static class OrleansKvClientHosting
             {
                 if (options.Nodes.Count == 0)
                     throw new InvalidOperationException(
-                        $"The OrleansKv client has no nodes: set {path} to their addresses, such as "
-                        + "\"127.0.0.1:3000,127.0.0.1:3001\". With Aspire, add WithReference to this project.");
+                        $"The OrleansKv client has no nodes: set ConnectionStrings:{connectionName} to their "
+                        + "addresses, such as \"127.0.0.1:3000,127.0.0.1:3001\". With Aspire, add WithReference to "
+                        + "this project.");
             });
         services.AddHttpClientOfStore(name);
         // Resolving the client validates its options, unless a test has replaced it and needs no connection string.

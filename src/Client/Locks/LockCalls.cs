@@ -79,15 +79,16 @@ public static class LockCalls
 
     /// <summary>
     /// Waits to become the leader, then runs the work. If leadership is lost, cancels the work, waits for it to end,
-    /// and runs it again after the next win. The call keeps trying through outages of the store.
+    /// and runs it again after the next win. The call keeps trying through outages of the store: if the work fails
+    /// because of one, the failure is logged, and the work runs again after the next win.
     /// </summary>
     /// <param name="work">
     /// The leader's work. It receives the lease, and a token that is canceled when the lease is lost or this call is
     /// canceled.
     /// </param>
     /// <returns>
-    /// A task that completes once the work has returned or thrown while still the leader, and the lock has been
-    /// released.
+    /// A task that completes once the work has returned or thrown an error of its own while still the leader, and
+    /// the lock has been released.
     /// </returns>
     /// <exception cref="OperationCanceledException">
     /// The call was canceled. If the work then threw an exception, that is the inner exception.
@@ -104,9 +105,11 @@ public static class LockCalls
             var lease = await CampaignAsync(client, name, options, cancellationToken).ConfigureAwait(false);
             await using var resigning = lease.ConfigureAwait(false);
             using var stop = CancellationTokenSource.CreateLinkedTokenSource(lease.Lost, cancellationToken);
+            Task? working = null; // stays null if the caller's scheduler is blocked, which is no outage
             try
             {
-                await caller.InvokeAsync(() => work(lease, stop.Token), stop.Token).Unwrap().ConfigureAwait(false);
+                working = await caller.InvokeAsync(WorkAsync, stop.Token).ConfigureAwait(false);
+                await working.ConfigureAwait(false);
                 if (!lease.Lost.IsCancellationRequested) return;
             }
             catch (Exception e) when (cancellationToken.IsCancellationRequested || lease.WasLost
@@ -117,6 +120,15 @@ public static class LockCalls
                 if (cancellationToken.IsCancellationRequested)
                     throw new OperationCanceledException("The election was canceled.", e, cancellationToken);
             }
+            catch (KeyValueException e)
+                when (working is not null && (LockClaim.IsOutage(e) || e is InsufficientStorageException))
+            {
+                (client as IChangeClient)?.Logger?.WorkInterrupted(name, e);
+                await lease.DisposeAsync().ConfigureAwait(false);
+                await Task.Delay(OutagePause, options.TimeProvider, cancellationToken).ConfigureAwait(false);
+            }
+
+            async Task WorkAsync() => await work(lease, stop.Token).ConfigureAwait(false);
         }
     }
 

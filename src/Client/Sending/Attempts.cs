@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using System.Net.Http.Headers;
 using System.Net.Sockets;
 using OrleansKv.Client.Retrying;
@@ -291,6 +292,10 @@ internal sealed class Attempts : IDisposable
     {
         var message = request.ForApplication(_access.Application).ToMessage(server);
         _access.Authorize(message);
+        if (_isOwnHandler && Activity.Current is { } span)
+            DistributedContextPropagator.Current.Inject(
+                span, message.Headers,
+                static (headers, name, value) => ((HttpHeaders)headers!).TryAddWithoutValidation(name, value));
         if (PinsData) message.Headers.TryAddWithoutValidation(DataIdHeader.Name, _dataId ?? DataIdHeader.Ask);
         return message;
     }
@@ -316,6 +321,9 @@ internal sealed class Attempts : IDisposable
         });
         return new()
         {
+            // Turns off the handler's spans. They would start a trace for every status poll, report an absent key as an
+            // error, and record keys. The operation has its own span, and ToMessage propagates it.
+            ActivityHeadersPropagator = null,
             UseProxy = false,
             UseCookies = false,
             AllowAutoRedirect = false,

@@ -1,6 +1,3 @@
-using System.Collections;
-using System.Collections.Concurrent;
-using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
@@ -17,13 +14,16 @@ internal static class CheckedJson
 {
     private static readonly ConditionalWeakTable<JsonTypeInfo, JsonTypeInfo> Types = [];
     private static readonly ConditionalWeakTable<JsonSerializerOptions, JsonSerializerOptions> Options = [];
+    private static readonly ConditionalWeakTable<JsonSerializerOptions, JsonSerializerOptions> TextOptions = [];
 
     /// <exception cref="ArgumentException">Content would be lost; the message says what to do.</exception>
     public static byte[] Serialize(object? value, JsonTypeInfo type)
     {
         try
         {
-            return JsonSerializer.SerializeToUtf8Bytes(value, Types.GetValue(type, WithChecks));
+            var json = JsonSerializer.SerializeToUtf8Bytes(value, Types.GetValue(type, WithChecks));
+            CheckText(value, type, json);
+            return json;
         }
         catch (InvalidOperationException) when (type.OriginatingResolver is JsonSerializerContext)
         {
@@ -69,14 +69,17 @@ internal static class CheckedJson
 
     private static void AddCheck(JsonTypeInfo type, JsonSerializerOptions plain)
     {
-        if (type.Kind == JsonTypeInfoKind.Enumerable && IsStack(type.Type))
-            type.OnSerializing = stack =>
-            {
-                if (((IEnumerable)stack).Cast<object>().Skip(1).Any())
-                    throw Refusal("A stack would be read back in reverse order: use a list.");
-            };
         // The contract of T checks a Nullable<T>.
-        if (type.Kind != JsonTypeInfoKind.Object || Nullable.GetUnderlyingType(type.Type) is not null) return;
+        if (type.Kind == JsonTypeInfoKind.None || Nullable.GetUnderlyingType(type.Type) is not null) return;
+        if (type.Kind != JsonTypeInfoKind.Object)
+        {
+            var content = new Lazy<LostCollections>(() => new(plain.GetTypeInfo(type.Type)));
+            type.OnSerializing += collection =>
+            {
+                if (content.Value.Find(collection) is { } lost) throw Refusal(lost);
+            };
+            return;
+        }
         if (WhyNever(type) is { } why)
         {
             type.OnSerializing = _ => throw Refusal(why); // before a getter can block
@@ -89,8 +92,24 @@ internal static class CheckedJson
         };
     }
 
-    private static bool IsStack(Type type) => type.IsGenericType && type.GetGenericTypeDefinition() is var kind
-        && (kind == typeof(Stack<>) || kind == typeof(ConcurrentStack<>) || kind == typeof(ImmutableStack<>));
+    /// <summary>
+    /// Rejects strings with an unpaired surrogate, for which the serializer has written U+FFFD. The value is serialized
+    /// again only if the JSON has that character.
+    /// </summary>
+    private static void CheckText(object? value, JsonTypeInfo type, ReadOnlySpan<byte> json)
+    {
+        if (json.IndexOf("\\uFFFD"u8) < 0 && json.IndexOf("\uFFFD"u8) < 0) return;
+        if (type.Options.TypeInfoResolver is null) return;
+        var options = TextOptions.GetValue(type.Options, WithTextCheck);
+        if (options.TryGetTypeInfo(type.Type, out var strict)) JsonSerializer.Serialize(Stream.Null, value, strict);
+    }
+
+    private static JsonSerializerOptions WithTextCheck(JsonSerializerOptions plain)
+    {
+        var options = new JsonSerializerOptions(plain) { Converters = { new ValidText() } };
+        options.MakeReadOnly();
+        return options;
+    }
 
     private static string? WhyNever(JsonTypeInfo contract) => contract.Type switch
     {
@@ -106,4 +125,17 @@ internal static class CheckedJson
 #pragma warning disable CA2208 // the parameter of every typed call
     private static ArgumentException Refusal(string why) => new($"The value was not stored. {why}", "value");
 #pragma warning restore CA2208
+
+    /// <summary>Writes strings and the keys of dictionaries, and rejects those that are not valid Unicode.</summary>
+    private sealed class ValidText : JsonConverter<string>
+    {
+        public override string? Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            reader.GetString();
+
+        public override void Write(Utf8JsonWriter writer, string value, JsonSerializerOptions options) =>
+            writer.WriteStringValue(Value.FromText(value, nameof(value)).Bytes.Span);
+
+        public override void WriteAsPropertyName(Utf8JsonWriter writer, string value, JsonSerializerOptions options) =>
+            writer.WritePropertyName(Value.FromText(value, nameof(value)).Bytes.Span);
+    }
 }

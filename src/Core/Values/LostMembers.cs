@@ -77,7 +77,7 @@ internal sealed class LostMembers
 
     private string? Compare(object value)
     {
-        var (copy, type) = (ReadBack(value), _contract.Type.Name);
+        var (copy, type) = (ReadBack(value, _contract), _contract.Type.Name);
         var changed = Array.FindAll(
             _unset, field => !AreEqual(field.GetValue(value), copy is null ? null : field.GetValue(copy)));
         if (changed.Length == 0) return null;
@@ -105,11 +105,11 @@ internal sealed class LostMembers
     }
 
     /// <returns>Null if the type cannot be read.</returns>
-    private object? ReadBack(object value)
+    public static object? ReadBack(object value, JsonTypeInfo contract)
     {
         try
         {
-            return JsonSerializer.Deserialize(JsonSerializer.SerializeToUtf8Bytes(value, _contract), _contract);
+            return JsonSerializer.Deserialize(JsonSerializer.SerializeToUtf8Bytes(value, contract), contract);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
@@ -117,7 +117,7 @@ internal sealed class LostMembers
         }
     }
 
-    private static bool AreEqual(object? one, object? other, int depth = ComparedDepth)
+    public static bool AreEqual(object? one, object? other, int depth = ComparedDepth)
     {
         if (depth == 0 || Equals(one, other) || other is JsonElement) return true; // how an "object" comes back
         if (one is null or string || other is null || one.GetType().IsPrimitive) return false;
@@ -128,18 +128,18 @@ internal sealed class LostMembers
             && FieldsOf(one.GetType()).All(field => AreEqual(field.GetValue(one), field.GetValue(other), depth - 1));
     }
 
-    private static IEnumerable<FieldInfo> FieldsOf(Type? type) => type is null
+    public static IEnumerable<FieldInfo> FieldsOf(Type? type) => type is null
         ? []
         : type.GetFields(
                 BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly)
             .Concat(FieldsOf(type.BaseType));
 
-    private static bool IsIgnored(MemberInfo member) =>
+    public static bool IsIgnored(MemberInfo member) =>
         member.GetCustomAttribute<JsonIgnoreAttribute>() is { Condition: JsonIgnoreCondition.Always };
 
     private static string NameOf(JsonPropertyInfo property) =>
         ((property.AttributeProvider as MemberInfo)?.Name ?? property.Name).TrimStart('_');
 
     /// <summary>The name of the property that a field backs, whether the compiler or a person has named it.</summary>
-    private static string NameOf(FieldInfo field) => field.Name.Split('>')[0].TrimStart('<', '_');
+    public static string NameOf(FieldInfo field) => field.Name.Split('>')[0].TrimStart('<', '_');
 }

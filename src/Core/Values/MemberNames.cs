@@ -9,9 +9,9 @@ using System.Text.Json.Serialization.Metadata;
 namespace OrleansKv;
 
 /// <summary>
-/// Reads JSON whose member names may differ in case from those of the contract. The clients write camelCase, while a
-/// plain JsonSerializerContext expects the names of the C# properties, and would silently leave them at their defaults.
-/// If the contract or its context has a naming policy such as snake_case, names may also differ in word separators.
+/// Reads JSON whose member names may differ in case or word separators from those of the contract. The clients write
+/// camelCase, a plain JsonSerializerContext expects the names of the C# properties, and other programs write
+/// snake_case. The serializer alone would silently leave such members at their defaults.
 /// </summary>
 /// <remarks>
 /// The names are corrected in a copy of the JSON. PropertyNameCaseInsensitive alone is not enough: it cannot be applied
@@ -42,7 +42,8 @@ internal sealed class MemberNames
     public static object? Deserialize(ReadOnlyMemory<byte> json, JsonTypeInfo type)
     {
         var ignoresCase = type.Options.PropertyNameCaseInsensitive;
-        if (ignoresCase && !BeyondCase.GetValue(type, root => new(NeedsMoreThanCase(root, []))).Value)
+        if (ignoresCase && !BeyondCase.GetValue(type, root => new(NeedsMoreThanCase(root, []))).Value
+            && (type.Kind == JsonTypeInfoKind.None || !HasSeparatedName(json.Span, type.Options)))
             return JsonSerializer.Deserialize(json.Span, type);
 
         var names = new MemberNames(json);
@@ -61,7 +62,7 @@ internal sealed class MemberNames
         }
     }
 
-    private static JsonDocumentOptions DocumentOptions(JsonSerializerOptions options) => new()
+    public static JsonDocumentOptions DocumentOptions(JsonSerializerOptions options) => new()
     {
         AllowTrailingCommas = options.AllowTrailingCommas,
         CommentHandling = options.ReadCommentHandling,
@@ -72,7 +73,8 @@ internal sealed class MemberNames
     private static bool NeedsMoreThanCase(JsonTypeInfo? type, HashSet<Type> seen)
     {
         if (type is null || !seen.Add(type.Type)) return false;
-        if (type.PolymorphismOptions is not null || MaySeparateWords(type)) return true;
+        if (type.PolymorphismOptions is not null) return true;
+        if (type.Properties.Any(member => Joined(member.Name) != member.Name)) return true;
         var inner = type.ElementType is { } element
             ? [element]
             : type.Properties.Where(member => IsMapped(member) && member.CustomConverter is null)
@@ -80,13 +82,34 @@ internal sealed class MemberNames
         return inner.Any(each => NeedsMoreThanCase(ContractOf(each, type.Options), seen));
     }
 
-    /// <summary>
-    /// Whether the program may write this type both in camelCase and with separators. A context that serves as the
-    /// resolver of other options follows their policy, and applies its own only to calls that pass its JsonTypeInfo.
-    /// </summary>
-    private static bool MaySeparateWords(JsonTypeInfo type) =>
-        type.Kind == JsonTypeInfoKind.Object && SeparatingPolicyOf(type) is not null;
+    /// <summary>Whether any member name in the JSON has a word separator. Malformed JSON has none.</summary>
+    private static bool HasSeparatedName(ReadOnlySpan<byte> json, JsonSerializerOptions options)
+    {
+        if (!json.ContainsAny("_-"u8)) return false;
+        var reader = new Utf8JsonReader(json, new JsonReaderOptions
+        {
+            AllowTrailingCommas = options.AllowTrailingCommas,
+            CommentHandling = options.ReadCommentHandling,
+            MaxDepth = options.MaxDepth,
+        });
+        try
+        {
+            while (reader.Read())
+                if (reader.TokenType == JsonTokenType.PropertyName && reader.ValueSpan.ContainsAny("_-"u8))
+                    return true;
+        }
+        catch (JsonException)
+        {
+            // The serializer reports it, with the path.
+        }
+        return false;
+    }
 
+    /// <summary>
+    /// Returns the policy with which the program may write this type, unless that is camelCase. A context that serves
+    /// as the resolver of other options follows their policy, and applies its own only to calls that pass its
+    /// JsonTypeInfo.
+    /// </summary>
     private static JsonNamingPolicy? SeparatingPolicyOf(JsonTypeInfo type)
     {
         return Of(type.Options) ?? Of((type.OriginatingResolver as JsonSerializerContext)?.Options);
@@ -96,7 +119,7 @@ internal sealed class MemberNames
     }
 
     /// <summary>Removes the separators between words. A leading one stays, because "_id" is not "id".</summary>
-    private static string Joined(string name) => name.Length == 0
+    public static string Joined(string name) => name.Length == 0
         ? name
         : name[0] + name[1..].Replace("_", "", StringComparison.Ordinal).Replace("-", "", StringComparison.Ordinal);
 
@@ -166,9 +189,9 @@ internal sealed class MemberNames
             type,
             contract => MembersOf(contract).SelectMany(similar => similar)
                 .ToLookup(member => Joined(member.Name), StringComparer.OrdinalIgnoreCase));
-        var policy = SeparatingPolicyOf(type)!;
+        var policy = SeparatingPolicyOf(type);
         return members[Joined(name)]
-            .Where(member => policy.ConvertName(name) == member.Name || policy.ConvertName(member.Name) == name
+            .Where(member => policy?.ConvertName(name) == member.Name || policy?.ConvertName(member.Name) == name
                 || !type.Properties.Any(other => other.IsExtensionData))
             .Where(member => !json.EnumerateObject()
                 .Any(other => member.Name.Equals(NameOf(other), StringComparison.OrdinalIgnoreCase)));
@@ -182,7 +205,7 @@ internal sealed class MemberNames
         foreach (var member in similar)
             if (member.Name == name || type.Options.PropertyNameCaseInsensitive)
                 return member;
-        if (!similar.Any() && MaySeparateWords(type)) similar = WithSameWords(name, json, type);
+        if (!similar.Any()) similar = WithSameWords(name, json, type);
         var unset = similar.Where(member => IsMapped(member) && !json.TryGetProperty(member.Name, out _)).ToArray();
         return unset.Length <= 1
             ? unset.FirstOrDefault()

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using System.Text.Unicode;
 
 namespace OrleansKv;
 
@@ -84,7 +85,7 @@ public sealed record Value(ReadOnlyMemory<byte> Bytes, string ContentType)
     {
         options ??= JsonSerializerOptions.Web;
         options.MakeReadOnly(populateMissingResolver: true);
-        return value as Value ?? FromJson(value, (JsonTypeInfo<T>)options.GetTypeInfo(typeof(T)));
+        return value as Value ?? FromJson(value, JsonContracts.Of<T>(options));
     }
 
     /// <inheritdoc cref="FromJson{T}(T, JsonSerializerOptions?)"/>
@@ -115,7 +116,7 @@ public sealed record Value(ReadOnlyMemory<byte> Bytes, string ContentType)
     {
         options ??= JsonSerializerOptions.Web;
         options.MakeReadOnly(populateMissingResolver: true);
-        return ToObject((JsonTypeInfo<T>)options.GetTypeInfo(typeof(T)));
+        return ToObject(JsonContracts.Of<T>(options));
     }
 
     /// <inheritdoc cref="ToObject{T}(JsonSerializerOptions?)"/>
@@ -142,6 +143,11 @@ public sealed record Value(ReadOnlyMemory<byte> Bytes, string ContentType)
 
     /// <inheritdoc/>
     public override int GetHashCode() => HashCode.Combine(ContentType, Bytes.Length);
+
+    /// <exception cref="InvalidDataException">The bytes are not UTF-8.</exception>
+    internal string ToText() => Utf8.IsValid(Bytes.Span)
+        ? Strict.GetString(Bytes.Span)
+        : throw new InvalidDataException($"The value ({ContentType}) is not UTF-8 text: read its bytes instead.");
 
     /// <summary>
     /// Wraps the commit record of a transaction, which may exceed the usual limit on a value's length.

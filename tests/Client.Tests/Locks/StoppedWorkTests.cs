@@ -34,6 +34,30 @@ public sealed class StoppedWorkTests
     });
 
     [Fact]
+    public Task After_an_outage_that_the_lease_survives_it_runs_again() => LockWorld.RunAsync(async world =>
+    {
+        var (a, runs) = (world.Join("a", 60), 0);
+        a.Once("get data", new(Trip.Never));
+        await Assert.ThrowsAsync<ConditionFailedException>(() => a.RunWhileLeaderAsync("job", async (_, stop) =>
+        {
+            runs++;
+            await a.GetStringAsync("data", stop);
+            throw new ConditionFailedException("data", null); // its own error
+        }, a.Options));
+        Assert.Equal(2, runs);
+    });
+
+    [Fact]
+    public async Task An_outage_is_logged()
+    {
+        await using var cluster = await KvCluster.StartAsync();
+        var (log, runs) = (new NotedLog(), 0);
+        await cluster.Client(logger: log).RunWhileLeaderAsync(
+            "job", (_, _) => ++runs == 1 ? throw new ChangeNotAppliedException("no node") : Task.CompletedTask);
+        Assert.Contains(log.Lines, line => line.Contains("'job' failed in an outage", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task A_canceled_call_ends_as_canceled_and_logs_the_failure()
     {
         await using var cluster = await KvCluster.StartAsync();

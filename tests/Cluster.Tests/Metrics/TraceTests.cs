@@ -42,14 +42,15 @@ public sealed class TraceTests(SiloCluster cluster) : SiloTest(cluster)
             await client.SetAsync(key, 2); // the first change may have needed a prepare
             return false;
         }, state: () => string.Join(", ", all.Select(span => $"{span.DisplayName} {NodeOf(span)}")));
-        var roots = spans.All.Where(span => span.ParentSpanId == default && span.Source.Name != HttpClientSource);
+        // This sampler makes the node trace the client's status polls too.
+        var roots = spans.All.Where(
+            span => span.ParentSpanId == default && span is not { DisplayName: "GET", Kind: ActivityKind.Server });
         Assert.All(roots, span => Assert.Equal("set", span.DisplayName));
         Assert.Equal(["A", "B", "C"], Commits().Select(NodeOf).Order());
-        string[] way = ["accept A", "accept B", "grain B", "owner B", "forward B", "PUT ", "PUT ", "set "];
+        string[] way = ["accept A", "accept B", "grain B", "owner B", "forward B", "PUT ", "set "];
         var commit = Commits().Single(span => NodeOf(span) == "A");
         Assert.Equal(way, Ancestors(commit, all).Select(span => $"{span.DisplayName} {NodeOf(span)}"));
-        var ours = all.Where(span => span.Source.Name != HttpClientSource); // its spans have the URL
-        Assert.DoesNotContain(ours, span => span.TagObjects.Any(tag => $"{tag.Value}".Contains(key)));
+        Assert.DoesNotContain(all, span => span.TagObjects.Any(tag => $"{tag.Value}".Contains(key)));
     }
 
     [Theory]

@@ -71,7 +71,8 @@ public abstract class ClientContract
         var entries = await Client.ListAsync(prefix, values: true).ToListAsync();
         Assert.Equal(Enumerable.Range(0, 40).Select(i => $"{prefix}/{i:00}"), entries.Select(e => e.Key));
         Assert.Equal("7", Encoding.UTF8.GetString(entries[7].Value!.Bytes.Span));
-        Assert.All(await Client.ListAsync(prefix).ToListAsync(), e => Assert.Null(e.Value));
+        foreach (var bare in await Client.ListAsync(prefix).ToListAsync())
+            Assert.Throws<InvalidOperationException>(() => bare.Value);
 
         var range = new KeyRange { Prefix = prefix, From = $"{prefix}/02", To = $"{prefix}/39", Descending = true };
         Assert.Equal(

@@ -1,3 +1,4 @@
+using OrleansKv.Client;
 using OrleansKv.Cluster.Tests.Support;
 using OrleansKv.Grains;
 
@@ -19,6 +20,32 @@ public sealed class GrainCallTests(SiloCluster cluster) : SiloTest(cluster)
         Assert.Contains(key, e.Message, StringComparison.Ordinal);
         await Assert.ThrowsAsync<IncrementRefusedException>(() => store.IncrementAsync(key));
         Assert.Equal("text", await grain.GetTextAsync());
+    }
+
+    [Fact]
+    public async Task An_update_keeps_the_expiry_and_the_media_type()
+    {
+        var (key, client) = (Cluster.NewKey(), Cluster.Store.Client);
+        var (grain, store) = (Cluster.Client.GetGrain<IKeyGrain>(key), Cluster.Client.GetStore());
+        await client.SetAsync(key, 1, new() { TimeToLive = TimeSpan.FromHours(1) });
+        var expiry = Assert.NotNull((await grain.GetAsync()).ExpiresAt);
+
+        await grain.UpdateAsync("2");
+        await store.UpdateAsync(key, "3");
+        await Assert.ThrowsAsync<ArgumentException>("value", () => grain.UpdateAsync("text"));
+
+        var kept = (await client.TryGetAsync(key)).OrThrow()!;
+        Assert.Equal((Value.FromJson(3), expiry), (kept.Value, kept.ExpiresAt));
+    }
+
+    [Fact]
+    public async Task A_read_that_cannot_be_done_as_asked_throws()
+    {
+        var (key, client) = (Cluster.NewKey(), Cluster.Store.Client);
+        await client.SetBytesAsync(key, new byte[] { 255 });
+        await Assert.ThrowsAsync<InvalidDataException>(() => Cluster.Client.GetGrain<IKeyGrain>(key).GetTextAsync());
+        await Assert.ThrowsAsync<ArgumentException>(
+            () => client.TryGetAsync(key, new() { Consistency = Consistency.Local }));
     }
 
     [Fact]
