@@ -37,8 +37,7 @@ internal static class App
         try
         {
             RawArguments.Check(arguments, terminal.RawArguments, LockCommands.CommandLength(parsed));
-            if (parsed.Action is not HelpPage)
-                StrayOptions.Check(parsed, arguments, text => Print.Warning(terminal, text, json));
+            if (parsed.Action is not HelpPage) StrayOptions.Check(parsed, arguments);
             if (parsed.Action is ParseErrorAction) throw CliException.Usage(ParseErrors.Describe(parsed, arguments));
             ClientOptions.CheckPlaces(parsed);
             return await parsed.InvokeAsync(settings, terminal.Interrupts.Token);

@@ -35,6 +35,8 @@ internal abstract partial record BulkFormat
     /// <exception cref="CliException">It cannot be imported; the message says what it is, and what helps.</exception>
     public static BulkFormat? Of(ReadOnlySpan<byte> head, bool isWhole, bool isFull, string? name, string[] decoders)
     {
+        if (isWhole && !head.ContainsAnyExcept(" \t\r\n"u8))
+            throw CliException.Usage("The input is empty: check the command that produced it.");
         if (ForeignFiles.Describe(head, "import") is { } what) throw Refused(what);
         if (head.StartsWith("OKVBAK"u8) || head.IndexOf("\nOKVBAK\r\n"u8) > 0)
             throw Refused("a backup: 'kv restore' reads it.");
@@ -184,7 +186,7 @@ internal abstract partial record BulkFormat
                 + (Layout.IsPadded ? ", without the spaces around fields" : "")
                 + (Titles > 0 ? $", from the header in line {Layout.LinesAbove + 1:N0} on." : "."));
             if (RowsAbove > 0)
-                notes.Warn(
+                notes.ReportLoss(
                     $"The header has {Print.Count(RowsAbove, "line")} with fields above it. Lines above the header "
                     + "are not imported; if they are rows, move the header to the top.");
             return new CsvEntries(text, Layout, decoder, notes);

@@ -10,6 +10,9 @@ internal sealed record BulkEntry(string Key, Value Value, DateTimeOffset? Expire
     /// <summary>Warnings about ways in which the entry may be imported differently than the user expects.</summary>
     public IReadOnlyList<string> Warnings { get; init; } = [];
 
+    /// <summary>The parts of the entry that an import loses. Unless the user accepts that, it is rejected.</summary>
+    public IReadOnlyList<string> Losses { get; init; } = [];
+
     /// <summary>The condition for writing the entry. If it fails, the key is left unchanged.</summary>
     public Condition Condition { get; init; }
 
@@ -37,11 +40,15 @@ internal static class BulkLine
         "The value looks like base64, but is not decoded; if the file is from Consul, add \"flags\": 0 to its entries";
 
     /// <summary>
-    /// The warning for a string that keeps its quotes. An export writes JSON strings this way, so it is shown once.
+    /// The warning for a string that keeps its quotes. Exports of 1.0 have JSON strings this way, so it is shown once.
     /// </summary>
     public const string KeepsQuotes =
         "Strings without \"contentType\" are stored as JSON, so 'kv get' prints their quotes. To store text, add "
         + "\"contentType\": \"text/plain\" to each entry. The first such key";
+
+    private const string TextOrJson =
+        "the string may be text, JSON with its quotes, or base64: add \"contentType\": \"text/plain\" or "
+        + "\"application/json\" to the entry, or \"flags\": 0 if it is from Consul";
 
     private const string EncodedTwice =
         "The value is a string that contains JSON, so it is stored encoded twice; write the JSON without quotes "
@@ -56,10 +63,10 @@ internal static class BulkLine
     public static BulkEntry Parse(RawEntry entry) =>
         entry.Problem is { } problem ? throw new FormatException(problem)
         : entry.Text is { } text ? Parse(entry.Key!, text)
-        : Parse(entry.Json, entry.Origin);
+        : Parse(entry.Json, entry.Origin, entry.IsInArray);
 
     /// <exception cref="FormatException">The line cannot be imported; the message says why.</exception>
-    public static BulkEntry Parse(ReadOnlyMemory<byte> line, DumpOrigin origin = default)
+    public static BulkEntry Parse(ReadOnlyMemory<byte> line, DumpOrigin origin = default, bool isInArray = false)
     {
         if (!Utf8.IsValid(line.Span)) throw NotUtf8(line.Span);
         try
@@ -71,6 +78,9 @@ internal static class BulkLine
             var members = MembersOf(document.RootElement);
             if (Text(members, "key") is not { } key) throw new FormatException("\"key\" is missing");
             var value = ContentOf(members).ToValue();
+            // No export is an array, and other stores, such as Cloudflare KV, write text this way.
+            if (isInArray && value is { ContentType: Value.Json, Bytes.Span: [(byte)'"', ..] }
+                && Text(members, "contentType") is null) throw new FormatException(TextOrJson);
             return new(KeyArgument.Parse(key).Text, value, ExpiryOf(Text(members, "expiresAt")))
             {
                 Cluster = Text(members, "cluster"),
@@ -105,6 +115,7 @@ internal static class BulkLine
             return new(KeyArgument.Parse(key).Text, content.ToValue(), ExpiryOf(entry.ExpiresAt))
             {
                 Warnings = [.. entry.Warnings.Append(WarningOfKey(key)).OfType<string>()],
+                Losses = [.. entry.Losses.OfType<string>()],
             };
         }
         catch (CliException e)

@@ -9,8 +9,7 @@ using OrleansKv.Backups;
 namespace OrleansKv.Cli.Bulk;
 
 /// <summary>
-/// Writes entries as the JSON lines of an export, which <see cref="BulkLine"/> reads back byte for byte,
-/// except for the JSON values that <see cref="AsListed"/> changes.
+/// Writes entries as the JSON lines of an export, which <see cref="BulkLine"/> reads back byte for byte.
 /// </summary>
 internal static class BulkWriter
 {
@@ -21,12 +20,10 @@ internal static class BulkWriter
     /// <param name="cluster">The exported cluster, which the line of a lock's holder names.</param>
     public static void Write(IBufferWriter<byte> output, BackupEntryView entry, string? cluster)
     {
-        var isJson = entry.ContentType.SequenceEqual("application/json"u8) && Utf8.IsValid(entry.Value);
-        var value = isJson ? AsListed(entry.Value) : entry.Value;
-        var isJsonLine = isJson && !value.ContainsAny("\r\n"u8);
-        if (isJsonLine && entry.ExpiresAt == 0 && !JsonString.NeedsEscapes(entry.Key))
+        var isJsonLine = entry.ContentType.SequenceEqual("application/json"u8) && FitsLine(entry.Value);
+        if (isJsonLine && !IsString(entry.Value) && entry.ExpiresAt == 0 && !JsonString.NeedsEscapes(entry.Key))
         {
-            Copy(output, entry.Key, value);
+            Copy(output, entry.Key, entry.Value);
             return;
         }
         using (var writer = new Utf8JsonWriter(output, Writing))
@@ -34,15 +31,7 @@ internal static class BulkWriter
             writer.WriteStartObject();
             writer.WritePropertyName("key");
             writer.WriteRawValue(JsonString.Quote(Encoding.UTF8.GetString(entry.Key)), skipInputValidation: true);
-            if (isJsonLine)
-            {
-                writer.WritePropertyName("value");
-                writer.WriteRawValue(value, skipInputValidation: true);
-            }
-            else
-            {
-                WriteValue(writer, new(value.ToArray(), Encoding.UTF8.GetString(entry.ContentType)));
-            }
+            WriteValue(writer, new(entry.Value.ToArray(), Encoding.UTF8.GetString(entry.ContentType)));
             if (entry.ExpiresAt != 0)
                 ValueJson.WriteExpiry(writer, DateTimeOffset.FromUnixTimeMilliseconds(entry.ExpiresAt));
             if (IsLockHolder(entry)) writer.WriteString("cluster", cluster);
@@ -63,15 +52,11 @@ internal static class BulkWriter
         if (entry.ExpiresAt is { } at) writer.WriteString("expiresAt", at.UtcDateTime);
     }
 
-    /// <summary>
-    /// Returns a value of the JSON media type as a client reads it from GET /_/keys: without surrounding whitespace,
-    /// or as a string if it is malformed. Malformed JSON would otherwise corrupt its line.
-    /// </summary>
-    private static ReadOnlySpan<byte> AsListed(ReadOnlySpan<byte> json)
-    {
-        if (ValueJson.IsWellFormed(json)) return json.Trim(" \t\r\n"u8);
-        return Encoding.UTF8.GetBytes($"\"{JsonEncodedText.Encode(json, PlainEncoder.Instance).Value}\"");
-    }
+    /// <summary>Whether the bytes are JSON that a line can hold without losing white space.</summary>
+    private static bool FitsLine(ReadOnlySpan<byte> json) => !json.ContainsAny("\r\n"u8)
+        && json.Trim(" \t"u8).Length == json.Length && Utf8.IsValid(json) && ValueJson.IsWellFormed(json);
+
+    private static bool IsString(ReadOnlySpan<byte> json) => json is [(byte)'"', ..];
 
     /// <summary>The fast path for the usual entry: a key without escapes, one line of JSON, and no expiry.</summary>
     private static void Copy(IBufferWriter<byte> output, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
@@ -84,16 +69,16 @@ internal static class BulkWriter
     }
 
     /// <summary>
-    /// Writes a value with its content type, which plain one-line JSON omits. Other JSON is written as base64, because
-    /// its line breaks are part of the value, and an entry must fit on one line.
+    /// Writes a value with its content type. One-line JSON omits the type, unless it is a string, which could be taken
+    /// for text. Other JSON is written as base64, because its white space is part of the value.
     /// </summary>
     private static void WriteValue(Utf8JsonWriter writer, Value value)
     {
         var bytes = value.Bytes.Span;
         var isText = Utf8.IsValid(bytes);
-        if (isText && value.ContentType == Value.Json && !bytes.ContainsAny("\r\n"u8))
+        if (value.ContentType == Value.Json && FitsLine(bytes))
         {
-            ValueJson.Write(writer, value, withType: false);
+            ValueJson.Write(writer, value, withType: IsString(bytes));
             return;
         }
         if (isText && !ValueJson.IsJson(value.ContentType))

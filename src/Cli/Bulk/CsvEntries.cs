@@ -8,7 +8,7 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
     private static readonly string[] Known = ["key", "value", "contentType", "expiresAt"];
 
     /// <summary>
-    /// Prefixes of column names that suggest an expiry. Such columns only cause a warning, because their units are
+    /// Prefixes of column names that suggest an expiry. Such columns are not imported, because their units are
     /// unknown.
     /// </summary>
     private static readonly string[] Expiries = ["ttl", "expir", "timeToLive", "validUntil"];
@@ -140,16 +140,22 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
         static bool IsMarkup(string cell) => cell is ['`', _, .., '`'] or ['*', '*', not '*', .., '*', '*'];
     }
 
-    /// <summary>Warns about a row whose text may be lost, or stored in the wrong place.</summary>
-    private string? WarningOfRow(string[] row, string[] header)
+    /// <summary>Describes text that is in no column, such as the rest of a value with an unquoted separator.</summary>
+    private static string? LossOfRow(string[] row, string[] header)
     {
-        if (row.Any(HasRowsInside)) return "A quoted field includes lines that look like rows";
-        if (HasCell("key") && HasCell("value"))
-            return "The row looks like another header, but is stored, and the first header still applies";
         // Leading columns without a name hold row numbers, as pandas and R write them.
         var columns = header.Zip(row, (name, cell) => (Name: name, Cell: cell)).SkipWhile(column => column.Name == "");
         return columns.Any(column => column.Name == "" && !IsEmpty(column.Cell))
             ? "Text in a column without a name is not imported"
+            : null;
+    }
+
+    /// <summary>Warns about a row whose text may be stored in the wrong place.</summary>
+    private string? WarningOfRow(string[] row)
+    {
+        if (row.Any(HasRowsInside)) return "A quoted field includes lines that look like rows";
+        return HasCell("key") && HasCell("value")
+            ? "The row looks like another header, but is stored, and the first header still applies"
             : null;
 
         bool HasCell(string name) => row.Any(cell => Name(cell).Equals(name, StringComparison.OrdinalIgnoreCase));
@@ -229,13 +235,15 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
                     $"the row has more fields than the header: quote a field that contains {_layout.SeparatorName}");
             if (entry.Key is not { } key || Cell(1) is not { } value)
                 throw new FormatException("the row ends before its key or value");
-            var warning = hasComment
-                ? "Text after the last column is not imported"
-                : WarningOfRow(row, header) ?? WarningOfLayout(key, value);
+            var warning = WarningOfRow(row) ?? WarningOfLayout(key, value);
+            var loss = hasComment ? "Text after the last column is not imported" : LossOfRow(row, header);
             var expiry = Optional(3) is null && _ignoredExpiries.Any(at => at < row.Length && !IsEmpty(row[at]))
                 ? "Only a column expiresAt sets an expiry, so the key does not expire"
                 : null;
-            return entry with { Text = new(value, Optional(2), Optional(3)) { Warnings = [warning, expiry] } };
+            return entry with
+            {
+                Text = new(value, Optional(2), Optional(3)) { Warnings = [warning], Losses = [loss, expiry] },
+            };
         }
         catch (FormatException e)
         {

@@ -20,7 +20,7 @@ internal sealed class DumpEntries(JsonEntries entries, ImportNotes notes) : IEnt
         if (_ahead.Count == 0) await ReadAheadAsync(cancellation);
         if (!_ahead.TryDequeue(out var next)) return null;
         if (!next.Entry.Json.IsEmpty) next.Group.LastPassed = next.Entry.Line;
-        return next.Entry with { Origin = next.Group.Origin };
+        return next.Entry with { Origin = next.Group.Origin, IsInArray = next.Group.ArrayNumber != 0 };
     }
 
     private async ValueTask ReadAheadAsync(CancellationToken cancellation)
@@ -39,7 +39,7 @@ internal sealed class DumpEntries(JsonEntries entries, ImportNotes notes) : IEnt
     private void Learn(DumpOrigin origin, long line)
     {
         _group.Origin = origin;
-        if (origin == DumpOrigin.Consul && _group.LastPassed is { } passed)
+        if (origin == DumpOrigin.Consul && _group.ArrayNumber == 0 && _group.LastPassed is { } passed)
             notes.Warn(
                 $"Line {line} is from Consul, but the entries up to line {passed} have no \"flags\" and were not "
                 + "decoded from base64. If they are from Consul too, add \"flags\": 0 and import them again.");

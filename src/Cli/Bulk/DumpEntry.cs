@@ -12,8 +12,8 @@ namespace OrleansKv.Cli.Bulk;
 internal static class DumpEntry
 {
     private const string NotEncoded =
-        "The value was decoded from base64 to binary data, but looks as if it was not encoded; if it is text, "
-        + "encode it in the file";
+        "the value must be base64, but looks like plain text: encode it, or if it is binary data, write the entry "
+        + "with only \"key\" and \"base64\"";
 
     private static readonly string[] EtcdMarks = ["create_revision", "mod_revision"];
 
@@ -89,17 +89,18 @@ internal static class DumpEntry
         && Encoding.UTF8.GetString(bytes).All(next => !char.IsControl(next) || char.IsWhiteSpace(next));
 
     /// <summary>
-    /// Warns about a word or number that is valid base64 only by chance, such as 8080, true or INFO. Real base64 of
+    /// Decodes the value. It rejects a word that is valid base64 only by chance, such as 8080 or true. Real base64 of
     /// binary data mixes both cases at random, about 40% of it being capitals, and often ends with padding.
     /// </summary>
-    private static string? WarningOfEncoding(Dictionary<string, JsonElement> members, byte[]? decoded)
+    private static byte[]? ValueOf(Dictionary<string, JsonElement> members, string store)
     {
-        if (decoded is null || IsReadable(decoded)) return null;
+        var decoded = Bytes(members, "value", store);
+        if (decoded is null || IsReadable(decoded)) return decoded;
         var text = members["value"].GetString()!;
-        if (text.EndsWith('=')) return null;
+        if (text.EndsWith('=')) return decoded;
         var isWord = text.Count(char.IsAsciiLetterUpper) * 4 <= text.Length || text.Contains(' ')
             || text.SkipWhile(char.IsAsciiLetterUpper).All(char.IsAsciiDigit) || text.All(char.IsAsciiHexDigit);
-        return isWord ? NotEncoded : null;
+        return isWord ? throw new FormatException(NotEncoded) : decoded;
     }
 
     private static bool IsOfEtcd(JsonElement entry) => EtcdMarks.Any(mark => entry.TryGetProperty(mark, out _));
@@ -117,11 +118,11 @@ internal static class DumpEntry
     {
         var key = Bytes(members, "key", "etcd") ?? throw new FormatException("\"key\" is missing");
         if (!Utf8.IsValid(key)) throw new FormatException("the key, which is shown as base64, is not UTF-8");
-        var value = Bytes(members, "value", "etcd");
+        var value = ValueOf(members, "etcd");
         // etcd omits an empty value just as --keys-only omits every value.
         var isUnknown = value is null or [] && origin != DumpOrigin.EtcdWithValues;
         var entry = Entry(
-            Encoding.UTF8.GetString(key), value, WarningOfEncoding(members, value),
+            Encoding.UTF8.GetString(key), value,
             IsSet(members, "lease") ? "etcd leases are not imported, so the key does not expire" : null,
             isUnknown ? "The dump has no value, as after --keys-only: an absent key is created empty" : null);
         return isUnknown ? entry with { Condition = Condition.Absent } : entry;
@@ -131,21 +132,22 @@ internal static class DumpEntry
     {
         if (!members.ContainsKey("value")) throw new FormatException("\"value\" is missing");
         var key = BulkLine.Text(members, "key") ?? throw new FormatException("\"key\" is missing");
-        var value = Bytes(members, "value", "Consul");
-        return Entry(
-            key, value, WarningOfEncoding(members, value),
-            members.ContainsKey("flags") ? null : "An entry without flags is read as base64, like the others of Consul",
+        var entry = Entry(
+            key, ValueOf(members, "Consul"),
             IsSet(members, "flags") ? "Consul flags are not imported" : null,
             IsSet(members, "session") ? "Consul sessions are not imported, so the key is not locked" : null,
             IsSet(members, "namespace") || IsSet(members, "partition")
                 ? "Consul namespaces and partitions are not imported, so equal keys replace each other"
                 : null);
+        return members.ContainsKey("flags")
+            ? entry
+            : entry with { Warnings = ["An entry without flags is read as base64, like the others of Consul"] };
     }
 
-    private static BulkEntry Entry(string key, byte[]? value, params string?[] warnings) =>
+    private static BulkEntry Entry(string key, byte[]? value, params string?[] losses) =>
         new(KeyArgument.Parse(key).Text, Content.Guess(value ?? []).ToValue(), null)
         {
-            Warnings = [.. warnings.OfType<string>()],
+            Losses = [.. losses.OfType<string>()],
         };
 
     private static Dictionary<string, JsonElement> MembersOf(JsonElement entry, string[] known, string store)

@@ -179,11 +179,14 @@ internal sealed partial class EnvEntries(Stream stream, TextDecoder decoder) : I
             Warnings =
             [
                 quote == '"' ? VariablesIn(written) : null,
+                quote == '`' ? "Backticks are read as quotes, and no command is run" : null,
+                lines.Skip(1).Any(LooksLikeSetting) ? "The quoted value includes lines that look like settings" : null,
+            ],
+            Losses =
+            [
                 quote == '"' && written.Length != value.Length && Backslashes.LookLiteral(written, Escapes)
                     ? "Backslashes in double quotes are read as escapes; to keep them, use single quotes"
                     : null,
-                quote == '`' ? "Backticks are read as quotes, and no command is run" : null,
-                lines.Skip(1).Any(LooksLikeSetting) ? "The quoted value includes lines that look like settings" : null,
             ],
         };
     }
@@ -219,12 +222,24 @@ internal sealed partial class EnvEntries(Stream stream, TextDecoder decoder) : I
                 i++; // the quote reopens
                 continue;
             }
+            if (quote == '\'' && IsEscapedApostrophe(line.AsSpan(i)))
+            {
+                value.Append(line[++i]);
+                continue;
+            }
             var escape = quote == '"' && line[i] == '\\' && i + 1 < line.Length ? Escapes.IndexOf(line[i + 1]) : -1;
             value.Append(escape < 0 ? line[i] : Meanings[escape]);
             if (escape >= 0) i++;
         }
         return -1;
     }
+
+    /// <summary>
+    /// Whether text in single quotes begins with an escaped apostrophe, as in 'Let\'s'. Where the quote can close
+    /// instead, as in 'C:\Temp\', it does.
+    /// </summary>
+    private static bool IsEscapedApostrophe(ReadOnlySpan<char> text) => text is ['\\', '\'', .. var rest]
+        && rest.TrimStart(" \t") is not ([] or ['#', ..]) && ApostropheAt(rest) == 0;
 
     /// <summary>The length of a shell's escaped apostrophe, as in 'it'\''s' and 'it'"'"'s'; otherwise 0.</summary>
     private static int ApostropheAt(ReadOnlySpan<char> text) =>

@@ -7,60 +7,60 @@ using OrleansKv.Cli.Store;
 namespace OrleansKv.Cli.Bulk;
 
 /// <summary>
-/// 'export': the keys of one application, or those outside all applications, with their values and in key order. Each
-/// entry is read linearizably; the export as a whole is not a snapshot.
+/// 'export': the keys of one application, or those outside all applications, with their values and in key order. The
+/// counters of the exported sequences follow. Each entry is read linearizably; the export as a whole is not a snapshot.
 /// </summary>
 internal sealed class Export(
-    Terminal terminal, StoreClient client, ServerChoice servers, string file, bool json)
+    Terminal terminal, StoreClient client, ServerChoice servers, string file, ExportOptions options)
 {
     /// <summary>Whether the export is written to standard output, which then must carry nothing else.</summary>
     private readonly bool _isOutput = Devices.IsStandardOutput(file);
+    private readonly string _prefix = options.Prefix ?? "";
     private long _entries;
     private long _bytes;
+    private ClusterIdentity? _cluster;
 
-    /// <summary>Whether an exported key begins with the name of the file, which may be meant as a prefix.</summary>
-    private bool _isNameOfKeys;
+    /// <summary>The file's name if it may be meant as a prefix, which 'consul kv export' takes in its place.</summary>
+    private byte[]? _possiblePrefix;
 
     private string PrefixAdvice => $"To export only the keys that begin with '{file}', use --prefix '{file}'.";
 
-    public async Task<int> RunAsync(string prefix, CancellationToken cancellation)
+    public async Task<int> RunAsync(CancellationToken cancellation)
     {
-        await using var open = await OpenAsync(prefix, cancellation);
+        await using var open = await OpenAsync(cancellation);
+        if (open is null) CheckFile();
+        if (options.Prefix is null && client.Access.Application is null) await RefuseApplicationsAsync(cancellation);
         // If standard error is redirected into the export, the data is buffered, so that an error message never follows
         // a partial export.
         if (open is not null && terminal.Error != TextWriter.Null)
         {
-            await WriteAsync(open, prefix, cancellation);
+            await WriteAsync(open, cancellation);
         }
         else
         {
             // A partial export must not look like a complete one.
             using var part = open is null ? OutputFile.Create(file) : new PartFile(open);
-            await WriteAsync(part.Stream, prefix, cancellation);
-            part.Complete(replace: true);
+            await WriteAsync(part.Stream, cancellation);
+            part.Complete(options.Replaces);
         }
-        if (json && !_isOutput) Print.Saved(terminal.Out, file, _entries);
+        if (options.Json && !_isOutput) Print.Saved(terminal.Out, file, _entries);
         else if (!_isOutput || terminal.ErrorIsTerminal)
             terminal.Error.WriteLine(
                 Print.Visible($"Exported {Print.Count(_entries, "key")}{(_isOutput ? "" : $" to '{file}'")}."));
-        // 'consul kv export' takes a prefix where kv takes the file.
-        if (prefix == "" && open is null && (_isNameOfKeys || !(Path.HasExtension(file) || Path.IsPathRooted(file))))
-            Print.Warning(terminal, $"Every key was written to a file named '{file}'. {PrefixAdvice}", json);
-        if (prefix == "" && client.Access.Application is null) await NameApplicationsAsync(cancellation);
         if (_entries > 0) return ExitCode.Ok;
-        if (prefix == "" && client.Access.Application is not null)
+        if (_prefix == "" && client.Access.Application is not null)
             terminal.Error.WriteLine(await new ApplicationKeys(client, servers).HasNoKeysAsync(cancellation));
-        if (Prefix.Advice(prefix) is { } advice) terminal.Error.WriteLine(advice);
+        if (Prefix.Advice(_prefix) is { } advice) terminal.Error.WriteLine(advice);
         return ExitCode.Ok;
     }
 
-    private async Task<Stream?> OpenAsync(string prefix, CancellationToken cancellation)
+    private async Task<Stream?> OpenAsync(CancellationToken cancellation)
     {
         try
         {
             return await Devices.OpenOutputAsync(terminal, file, cancellation);
         }
-        catch (CliException e) when (prefix == "" && file != "" && !_isOutput && !Devices.Has(file))
+        catch (CliException e) when (options.Prefix is null && file != "" && !_isOutput && !Devices.Has(file))
         {
             throw CliException.Usage(Path.EndsInDirectorySeparator(file) && !Directory.Exists(file)
                 ? $"'{file}' is not the name of a file to write. {PrefixAdvice}"
@@ -68,43 +68,54 @@ internal sealed class Export(
         }
     }
 
-    /// <summary>Names the applications, so that the export is not mistaken for a copy of the whole store.</summary>
-    private async Task NameApplicationsAsync(CancellationToken cancellation)
+    private void CheckFile()
     {
-        string omitted;
-        try
+        if (options.Prefix is null && file.Split('/', '\\')[0] is not ("." or ".."))
         {
-            var names = await new ApplicationKeys(client, servers).NamesAsync(cancellation);
-            if (names.Count == 0) return;
-            omitted = $"the keys of these applications: {string.Join(", ", names)}";
+            if (!Path.HasExtension(file) && !Path.IsPathRooted(file)) throw MayBePrefix();
+            _possiblePrefix = Encoding.UTF8.GetBytes(file);
         }
-        catch (CliException)
-        {
-            omitted = "the keys of applications, if there are any"; // the export itself has succeeded
-        }
-        Print.Warning(
-            terminal,
-            $"The export leaves out {omitted}. Export each with --application NAME, or use 'kv backup'.", json);
+        if (!options.Replaces && File.Exists(file))
+            throw CliException.Usage($"'{file}' exists: name another file, or use --force to replace it.");
     }
 
-    private async Task WriteAsync(Stream stream, string prefix, CancellationToken cancellation)
+    private CliException MayBePrefix() => CliException.Usage(
+        $"'{file}' may be a file or a prefix. {PrefixAdvice} To write every key to a file of that name, "
+        + (Path.IsPathRooted(file) ? "add --prefix '*'." : $"write ./{file}."));
+
+    /// <summary>Refuses an export that would be mistaken for a copy of the whole store.</summary>
+    private async Task RefuseApplicationsAsync(CancellationToken cancellation)
+    {
+        if (await new ApplicationKeys(client, servers).NamesAsync(cancellation) is [_, ..] names)
+            throw CliException.Usage(
+                $"The export would leave out these applications: {string.Join(", ", names)}. Export each with "
+                + "--application NAME, and the other keys with --prefix '*', or use 'kv backup'.");
+    }
+
+    private async Task WriteAsync(Stream stream, CancellationToken cancellation)
     {
         await using var progress = new BulkProgress(terminal, "export", 0);
         if (!_isOutput)
             progress.Every(null, () => (Interlocked.Read(ref _entries), Interlocked.Read(ref _bytes)));
+        await WriteKeysAsync(stream, _prefix, cancellation);
+        // Without its counter (head), an imported sequence would issue the positions of deleted entries again.
+        if (SequenceKeys.ProblemOf(_prefix) is null && SequenceKeys.HeadOf(_prefix) is var heads
+            && Key.TryCreate(heads, out _, out _)) await WriteKeysAsync(stream, heads, cancellation);
+    }
+
+    private async Task WriteKeysAsync(Stream stream, string prefix, CancellationToken cancellation)
+    {
         var isScreen = _isOutput ? terminal.OutputIsTerminal : Devices.Has(file) && ScreenWriter.IsScreen(file);
         var lines = new ArrayBufferWriter<byte>();
-        var name = Encoding.UTF8.GetBytes(file);
-        ClusterIdentity? cluster = null;
         await foreach (var page in BackupPages.ListAsync(client, servers, prefix, cancellation))
         {
             var hasLocks = false;
             page.Visit(entry => hasLocks |= BulkWriter.IsLockHolder(entry));
-            if (hasLocks) cluster ??= await ClusterIdentity.AskAsync(client, servers, terminal.Time, cancellation);
+            if (hasLocks) _cluster ??= await ClusterIdentity.AskAsync(client, servers, terminal.Time, cancellation);
             page.Visit(entry =>
             {
-                _isNameOfKeys |= entry.Key.StartsWith(name);
-                BulkWriter.Write(lines, entry, cluster?.Id);
+                if (_possiblePrefix is not null && entry.Key.StartsWith(_possiblePrefix)) throw MayBePrefix();
+                BulkWriter.Write(lines, entry, _cluster?.Id);
             });
             var written = isScreen ? ScreenWriter.Escape(lines.WrittenSpan) : lines.WrittenMemory;
             await stream.WriteAsync(written, cancellation);
@@ -114,3 +125,7 @@ internal sealed class Export(
         }
     }
 }
+
+/// <param name="Prefix">Null if none was given; empty for all keys outside the applications.</param>
+/// <param name="Replaces">Whether an existing file is replaced.</param>
+internal sealed record ExportOptions(string? Prefix, bool Replaces, bool Json);

@@ -30,6 +30,9 @@ internal readonly record struct RawEntry(
     /// <summary>The store that exported the entry, as inferred from it and its neighbors.</summary>
     public DumpOrigin Origin { get; init; }
 
+    /// <summary>Whether the entry is an element of a JSON array.</summary>
+    public bool IsInArray { get; init; }
+
     public bool IsBlank => Json.IsEmpty && Text is null && Problem is null;
 }
 
@@ -37,4 +40,7 @@ internal sealed record TextEntry(string Value, string? ContentType = null, strin
 {
     /// <summary>Warnings for the user about how this entry was read; nulls are skipped.</summary>
     public IReadOnlyList<string?> Warnings { get; init; } = [];
+
+    /// <summary>The parts of the entry that an import loses; nulls are skipped.</summary>
+    public IReadOnlyList<string?> Losses { get; init; } = [];
 }

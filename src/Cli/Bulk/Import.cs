@@ -11,7 +11,7 @@ internal sealed class Import(
 {
     private readonly ImportRoutes _routes = new(servers, client.Access.Application);
     private readonly FailedLines _failed = new(options.IsDryRun ? null : file, terminal.Error, options.Json);
-    private readonly ImportNotes _notes = new(terminal.Error, options.Json);
+    private readonly ImportNotes _notes = new(terminal.Error, options.Json) { AcceptsLoss = options.AcceptsLoss };
     private readonly ImportWarnings _warnings = new(new(terminal.Error, options.Json), showsAll: options.IsDryRun);
     private readonly StoreClock _clock = new(client, servers, terminal.Time)
     {
@@ -154,6 +154,8 @@ internal sealed class Import(
         try
         {
             var parsed = BulkLine.Parse(entry);
+            if (parsed.Losses.Count > 0 && !options.AcceptsLoss)
+                throw new FormatException($"{string.Join(". ", parsed.Losses)}. {ImportOptions.LossAdvice}");
             _warnings.Add(parsed);
             if (options.IfAbsent) parsed = parsed with { Condition = Condition.Absent };
             return new(entry.Number, entry.Line, parsed);
@@ -230,11 +232,6 @@ internal sealed class Import(
         if (stopped)
             throw new CliException(ExitCode.Interrupted, $"Interrupted after {Unit} {done.Lines:N0}.{again}");
         if (file is not null && !options.IsDryRun) ProgressFile.Delete(Checkpoint.PathFor(file));
-        if (Total(done) == 0)
-            Print.Warning(
-                terminal,
-                file is null ? "The input has no entries: did its command fail?" : "The file has no entries.",
-                options.Json);
         if (options.Json) PrintJson(done, _failed.Count, _failed.Path);
         else PrintCounts(done);
         return _failed.Count > 0 ? ExitCode.Usage : done.Occupied > 0 ? ExitCode.ConditionFailed : ExitCode.Ok;
@@ -284,4 +281,10 @@ internal sealed class Import(
     });
 }
 
-internal sealed record ImportOptions(bool IsDryRun, bool IfAbsent, bool Json);
+/// <param name="AcceptsLoss">Whether an entry is imported although a part of it is lost.</param>
+internal sealed record ImportOptions(bool IsDryRun, bool IfAbsent, bool AcceptsLoss, bool Json)
+{
+    public const string AcceptLoss = "--accept-loss";
+
+    public const string LossAdvice = $"To import it anyway, use {AcceptLoss}.";
+}

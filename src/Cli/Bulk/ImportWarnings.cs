@@ -18,7 +18,7 @@ internal sealed class ImportWarnings(ImportNotes notes, bool showsAll)
 
     public void Add(BulkEntry entry)
     {
-        foreach (var warning in entry.Warnings)
+        foreach (var warning in entry.Losses.Concat(entry.Warnings))
             if (warning != BulkLine.KeepsQuotes || !Interlocked.Exchange(ref _hasExplainedQuotes, true))
                 Add(warning, entry.Key);
     }

@@ -18,7 +18,7 @@ internal sealed record Target(string? Name, Home Home, ServerChoice Servers)
     public bool Follows { get; private init; }
 
     /// <summary>Whether a server's URL includes a user name or password, which kv does not send.</summary>
-    public bool IgnoresCredentials { get; private init; }
+    public bool HasCredentials { get; private init; }
 
     /// <summary>Separates the servers in KV_SERVERS and in 'context add'.</summary>
     public const char Separator = ',';
@@ -73,7 +73,7 @@ internal sealed record Target(string? Name, Home Home, ServerChoice Servers)
         return new(null, home, Choose(home, names))
         {
             IsWholeLocalCluster = names.Count == 0,
-            IgnoresCredentials = names.Any(Server.HasCredentials),
+            HasCredentials = names.Any(Server.HasCredentials),
             Follows = names.Count <= 1, // from one node of the cluster file, the prompt continues at the others
         };
     }

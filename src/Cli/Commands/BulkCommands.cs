@@ -24,9 +24,13 @@ internal static class BulkCommands
             Description = "Show how the file is parsed, without storing anything.",
         };
         var ifAbsent = new Option<bool>("--if-absent") { Description = "Do not overwrite existing keys." };
+        var acceptLoss = new Option<bool>(ImportOptions.AcceptLoss)
+        {
+            Description = "Also import entries that lose a part, such as a lease or flags.",
+        };
         var options = new ClientOptions(RetryPolicy.Patient(null).Deadline);
         const string does = "Import keys from a file; an interrupted import resumes where it stopped.";
-        var command = new Command("import", does) { file, dryRun, ifAbsent };
+        var command = new Command("import", does) { file, dryRun, ifAbsent, acceptLoss };
         options.AddTo(command);
         command.Options.Add(ClientOptions.NewApplication());
         command.SetAction(async (parsed, cancellation) =>
@@ -38,7 +42,9 @@ internal static class BulkCommands
             return await new Import(
                 pipe is null ? terminal : terminal with { OpenIn = () => pipe }, connection.Client, connection.Servers,
                 pipe is null ? name : null,
-                new(parsed.GetValue(dryRun), parsed.GetValue(ifAbsent), ClientOptions.IsJson(parsed)))
+                new(
+                    parsed.GetValue(dryRun), parsed.GetValue(ifAbsent), parsed.GetValue(acceptLoss),
+                    ClientOptions.IsJson(parsed)))
                 .RunAsync(cancellation);
         });
         return command;
@@ -51,15 +57,14 @@ internal static class BulkCommands
             Description = "The file to write; - is standard output.",
             DefaultValueFactory = _ => "-",
         };
-        var prefix = new Option<string>("--prefix")
+        var prefix = new Option<string?>("--prefix")
         {
-            Description = "Only keys with this prefix.",
-            DefaultValueFactory = _ => "",
+            Description = "Only keys with this prefix; '*' means all keys outside the applications.",
             HelpName = "prefix",
         };
+        var force = new Option<bool>("--force") { Description = "Overwrite the file if it exists." };
         var options = new ClientOptions();
-        var command = new Command(
-            "export", "Export keys as JSON lines; applications are omitted by default.") { file, prefix };
+        var command = new Command("export", "Export keys as JSON lines.") { file, prefix, force };
         options.AddTo(command);
         command.Options.Add(ClientOptions.NewApplication());
         command.SetAction(async (parsed, cancellation) =>
@@ -67,9 +72,10 @@ internal static class BulkCommands
             var name = parsed.GetRequiredValue(file);
             var beside = Devices.KeepMessagesOut(terminal, name);
             using var connection = options.Connect(parsed, beside);
-            return await new Export(
-                beside, connection.Client, connection.Servers, name, ClientOptions.IsJson(parsed))
-                .RunAsync(Store.Prefix.Of(parsed.GetValue(prefix) ?? ""), cancellation);
+            var wanted = new ExportOptions(
+                parsed.GetValue(prefix) is { Length: > 0 } keys ? Store.Prefix.Of(keys) : null,
+                parsed.GetValue(force), ClientOptions.IsJson(parsed));
+            return await new Export(beside, connection.Client, connection.Servers, name, wanted).RunAsync(cancellation);
         });
         return command;
     }

@@ -129,9 +129,9 @@ internal sealed class ClientOptions
         var target = Target.Of(terminal, new(
             ServersIn(parsed), ContextIn(parsed), ValueIn<string?>(parsed, _ca.Name),
             ValueIn<string?>(parsed, _token.Name)));
-        if (target.IgnoresCredentials)
-            Print.Warning(
-                terminal, "The user and password in the server's URL are not sent: use --token-file.", IsJson(parsed));
+        if (target.HasCredentials)
+            throw CliException.Usage(
+                "The user and password in the server's URL are not sent: remove them, and use --token-file.");
         var client = new StoreClient(
             policy(TimeoutIn(parsed)), terminal.Time, terminal.Random, new(terminal.Error),
             target.Home.Access with { Application = ApplicationIn(parsed) }, target.More(terminal));

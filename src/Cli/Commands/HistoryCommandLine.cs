@@ -108,8 +108,8 @@ internal sealed class HistoryCommandLine(Terminal terminal, StoreWords words)
         return Make(new("keep", "Set the history policy of a prefix.") { prefix, count, age, words.Yes }, parsed =>
         {
             var keys = PrefixOf(parsed.GetRequiredValue(prefix));
-            if (keys.Contains('*'))
-                Print.Warning(terminal, "Only a '*' at the end is a wildcard.", ClientOptions.IsJson(parsed));
+            if (keys.TrimEnd('*').Contains('*'))
+                throw CliException.Usage("Only a '*' at the end is a wildcard: end the prefix before the first '*'.");
             TimeSpan? limit = parsed.GetValue(age) is { } given ? TimeArguments.ParseAge(given) : null;
             return new StoreCommand.Keep(
                 new(keys, parsed.GetValue(count), limit), parsed.GetValue(words.Yes) ? null : terminal.ConfirmAsync);

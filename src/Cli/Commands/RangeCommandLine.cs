@@ -4,7 +4,7 @@ using OrleansKv.Cli.Store;
 namespace OrleansKv.Cli.Commands;
 
 /// <summary>Defines the commands that act on a prefix or a range of keys.</summary>
-internal sealed class RangeCommandLine(Terminal terminal, StoreWords words)
+internal sealed class RangeCommandLine(StoreWords words)
 {
     public Command Delete()
     {
@@ -92,6 +92,7 @@ internal sealed class RangeCommandLine(Terminal terminal, StoreWords words)
             {
                 var (range, most) = (RangeOf(parsed, prefix), parsed.GetValue(limit));
                 if (!parsed.GetValue(count)) return Task.FromResult<StoreCommand>(new StoreCommand.Keys(range, most));
+                if (range.Descending) throw CliException.Usage("Use --count or --reverse, not both.");
                 return most is null
                     ? Task.FromResult<StoreCommand>(new StoreCommand.CountKeys(range))
                     : throw CliException.Usage("Use --count or --limit, not both.");
@@ -107,12 +108,10 @@ internal sealed class RangeCommandLine(Terminal terminal, StoreWords words)
             (parsed, _) =>
             {
                 // An unset shell variable would otherwise widen the range unnoticed.
-                var json = ClientOptions.IsJson(parsed);
                 if (parsed.GetValue(prefix) == "")
-                    Print.Warning(
-                        terminal, "The prefix is empty, so any key may be taken. If you mean that, write '*'.", json);
-                foreach (var bound in new[] { words.From, words.To }.Where(bound => parsed.GetValue(bound) == ""))
-                    Print.Warning(terminal, $"{bound.Name} is empty, so it does not limit which key is taken.", json);
+                    throw CliException.Usage("The prefix is empty. If you mean any key, write '*'.");
+                if (Array.Find([words.From, words.To], bound => parsed.GetValue(bound) == "") is { } empty)
+                    throw CliException.Usage($"{empty.Name} is empty: name a key, or omit the bound.");
                 return Task.FromResult<StoreCommand>(
                     new StoreCommand.Take(RangeOf(parsed, prefix), parsed.GetRequiredValue(prefix).EndsWith('*')));
             });
@@ -148,6 +147,7 @@ internal sealed class RangeCommandLine(Terminal terminal, StoreWords words)
             Description = "Exit after this many changes.",
             HelpName = "changes",
         };
+        count.RequireRange(1, int.MaxValue, "changes");
         var history = new Option<bool>("--history")
         {
             Description = "Show every retained revision, and report missing revisions as gaps.",

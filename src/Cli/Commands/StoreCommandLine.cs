@@ -9,10 +9,11 @@ internal sealed class StoreCommandLine(Terminal terminal, StoreWords words)
 {
     public IEnumerable<Command> All()
     {
-        var ranges = new RangeCommandLine(terminal, words);
+        var ranges = new RangeCommandLine(words);
         yield return Write("set", "Store a value.", OperationTable.Put);
         yield return Get();
-        yield return Write("upd", "Replace the value of an existing key.", OperationTable.Put, Condition.Exists);
+        yield return Write(
+            "upd", "Replace a value, keeping its expiry and type.", OperationTable.Put, isUpdate: true);
         yield return ranges.Delete();
         foreach (var row in OperationTable.All)
             if (row.Help is { } help)
@@ -41,24 +42,25 @@ internal sealed class StoreCommandLine(Terminal terminal, StoreWords words)
     /// <summary>
     /// Defines a command that changes one key, with the arguments and options that its operation takes.
     /// </summary>
-    /// <param name="implied">The condition if none is given.</param>
-    private Command Write(string name, string does, OperationInfo operation, Condition implied = default)
+    /// <param name="isUpdate">Whether the key must exist, and keeps what the options do not replace.</param>
+    private Command Write(string name, string does, OperationInfo operation, bool isUpdate = false)
     {
         var command = new Command(name, does) { words.Key };
         if (operation.Has(Takes.Value)) command.Add(words.Value);
         foreach (var (_, option) in words.Conditions) command.Add(option);
-        if (!operation.NeedsKey && implied == default) command.Add(words.IfAbsent);
+        if (!operation.NeedsKey && !isUpdate) command.Add(words.IfAbsent);
         if (operation.Has(Takes.Ttl)) command.Add(words.Ttl);
         if (operation.Has(Takes.Value)) command.Add(words.Type);
         if (operation.Returns == Returns.Value) command.Add(words.Raw);
         return words.Make(command, async (parsed, cancellation) =>
         {
-            var condition = await words.ConditionAsync(parsed, cancellation) ?? implied;
+            var condition = await words.ConditionAsync(parsed, cancellation) ?? (isUpdate ? Condition.Exists : default);
             var content = operation.Has(Takes.Value)
                 ? await words.ContentAsync(parsed, parsed.GetRequiredValue(words.Value), cancellation)
                 : null;
             var write = StoreCommand.Write.Of(
                 operation, parsed.GetRequiredValue(words.Key), condition, content, ttl: parsed.GetValue(words.Ttl));
+            if (isUpdate) return new StoreCommand.Update(write, parsed.GetValue(words.Type) is null ? content : null);
             return write with { Raw = parsed.GetValue(words.Raw) };
         });
     }

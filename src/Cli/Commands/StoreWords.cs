@@ -27,7 +27,7 @@ internal sealed class StoreWords(Terminal terminal)
     ];
 
     public Option<bool> Raw { get; } =
-        new("--raw") { Description = "Write the bytes unchanged, without a trailing newline." };
+        new("--raw") { Description = "Write the bytes unchanged, even to a terminal." };
 
     public Option<bool> IfAbsent { get; } =
         new("--if-absent") { Description = "Only if the key does not exist." };
@@ -63,19 +63,8 @@ internal sealed class StoreWords(Terminal terminal)
 
     public static string Sentence(string help) => $"{char.ToUpperInvariant(help[0])}{help[1..]}.";
 
-    /// <summary>
-    /// Reads a value that is to be stored. Empty standard input gets a warning, because it usually means that the
-    /// previous command of a pipeline has failed.
-    /// </summary>
-    public async Task<Content> ContentAsync(ParseResult parsed, string argument, CancellationToken cancellation)
-    {
-        var content = await Content.FromArgumentAsync(argument, parsed.GetValue(Type), terminal, cancellation);
-        if (argument == "@-" && content.Bytes.IsEmpty)
-            Print.Warning(
-                terminal, "Standard input is empty or was already read, so the value is empty.",
-                ClientOptions.IsJson(parsed));
-        return content;
-    }
+    public Task<Content> ContentAsync(ParseResult parsed, string argument, CancellationToken cancellation) =>
+        Content.FromArgumentAsync(argument, parsed.GetValue(Type), terminal, cancellation);
 
     /// <returns>The write condition that the options specify; null if there is none.</returns>
     public async Task<Condition?> ConditionAsync(ParseResult parsed, CancellationToken cancellation)

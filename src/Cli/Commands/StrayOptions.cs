@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
+using OrleansKv.Cli.Prompt;
 
 namespace OrleansKv.Cli.Commands;
 
@@ -9,46 +10,45 @@ namespace OrleansKv.Cli.Commands;
 /// </summary>
 internal static class StrayOptions
 {
-    /// <summary>
-    /// The name that marks an argument or option as accepting any text, even text that looks like an option.
-    /// </summary>
+    /// <summary>The name of an argument or option that holds a value, as opposed to a key or a file.</summary>
     private const string Value = "value";
 
     /// <summary>The name of an argument whose words are keys and values in turn.</summary>
     public const string Pairs = "key value";
 
     /// <summary>
-    /// Rejects stray options, and warns about values that are spelled like one of kv's options or like standard input.
-    /// Words after "--" are never options.
+    /// Rejects words that are spelled like options, and values that are spelled like standard input. Words after "--"
+    /// are taken as they are.
     /// </summary>
-    /// <exception cref="CliException">A word that is not a value is spelled like an option.</exception>
-    public static void Check(ParseResult parsed, string[] arguments, Action<string> warn)
+    /// <exception cref="CliException">There is such a word.</exception>
+    public static void Check(ParseResult parsed, string[] arguments)
     {
         var command = parsed.CommandResult.Command;
         var unmarked = parsed.Tokens.TakeWhile(token => token.Type != TokenType.DoubleDash)
             .ToHashSet<object>(ReferenceEqualityComparer.Instance);
-        var values = new List<string>();
         foreach (var (symbol, token, isValue) in Words(parsed.CommandResult))
         {
             var word = token.Value;
             if (!unmarked.Contains(token)) continue;
             if (symbol is Option && !arguments.Contains(word)) continue; // written as --prefix=--word
             if (isValue && Devices.IsStandardInput(word) && !RunsProgram(command))
-                values.Add($"The value is the text '{word}', not standard input. To read standard input, write @-. "
-                    + $"To confirm the text, {Confirmation(command, symbol, word)}");
-            if (OptionSpelling.NameIn(word) is not { } name) continue;
-            if (!isValue) throw CliException.Usage(Refusal(command, symbol, word, name));
-            if (HasOption(parsed.RootCommandResult.Command, name))
-                values.Add($"{word} is an option of kv, but is used as a value here. To confirm that, "
-                    + Confirmation(command, symbol, word));
+                throw CliException.Usage(
+                    $"'{word}' is not read as standard input: for that, write @-. If you mean the text '{word}', "
+                    + Confirmation(symbol, word));
+            if (OptionSpelling.NameIn(word) is { } name)
+                throw CliException.Usage(Refusal(command, symbol, word, name));
         }
-        values.ForEach(warn);
+        if (command.Arguments is not [{ Name: Pairs } pairs] || parsed.GetResult(pairs) is not { } given) return;
+        foreach (var pair in given.Tokens.Chunk(2).Skip(1))
+            if (pair is [var key, var value] && unmarked.Contains(key)
+                && ExtraWords.IsWriteOption(key.Value, value.Value))
+                throw CliException.Usage(
+                    $"'{PathOf(command)}' has no option {key.Value}: use 'kv set' for each key. If you mean a key "
+                    + $"named {key.Value}, put '--' before it.");
     }
 
-    private static string Confirmation(Command command, Symbol symbol, string word) =>
-        symbol is Option ? $"write {symbol.Name}={word}."
-        : RunsProgram(command) ? "choose another value."
-        : "put '--' before it.";
+    private static string Confirmation(Symbol symbol, string word) =>
+        symbol is Option ? $"write {symbol.Name}={word}." : "put '--' before it.";
 
     private static string Refusal(Command command, Symbol symbol, string word, string name)
     {
@@ -58,7 +58,7 @@ internal static class StrayOptions
         var refusal = $"There is no option {name} for '{PathOf(command)}'";
         return RunsProgram(command)
             ? $"{refusal}; those of the command follow '--'."
-            : $"{refusal}: --help lists the options. If you mean a key, a prefix or a file, put '--' before it.";
+            : $"{refusal}: --help lists the options. If you mean a key, a value or a file, put '--' before it.";
     }
 
     private static IEnumerable<(Symbol Symbol, Token Token, bool IsValue)> Words(CommandResult last)
@@ -72,10 +72,6 @@ internal static class StrayOptions
                     else if (result is OptionResult { Option: var option })
                         yield return (option, token, option.HelpName == Value || option.Name == $"--{Value}");
     }
-
-    private static bool HasOption(Command command, string name) =>
-        command.Options.Any(option => option.Name == name || option.Aliases.Contains(name))
-        || command.Subcommands.Any(sub => HasOption(sub, name));
 
     private static bool RunsProgram(Command command) => command.Arguments is [.., { Name: HelpPage.Program }];
 

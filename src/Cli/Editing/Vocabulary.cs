@@ -44,7 +44,8 @@ internal static class Vocabulary
         { Options = ["EX", "NX", "XX", .. Conditions, "TYPE"] },
         new("GET", "GET key [> file]", "show the value, or write its bytes to a file",
             "GET logo > logo.png", Completes.Key, Completes.Value),
-        new("UPD", $"UPD key value [EX s] {If} [TYPE t]", "replace a value; the key must exist",
+        new("UPD", $"UPD key value [EX s] {If} [TYPE t]",
+            "replace a value; the key must exist, and keeps its expiry and type unless you give new ones",
             "UPD greeting @letter.txt", Completes.Key, Completes.Value, Completes.Option)
         { Options = ["EX", .. Conditions, "TYPE"] },
         new("DEL", $"DEL key {If}", "delete", "DEL greeting", Completes.Key, Completes.Option)

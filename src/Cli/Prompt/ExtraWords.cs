@@ -48,7 +48,7 @@ internal static class ExtraWords
         var (word, argument) = (words[0].ToUpperInvariant(), words.ElementAtOrDefault(1));
         if (Options.FirstOrDefault(option => option.Word == word && hasOption(option.Flag)) is { } known)
             return $"Write {known.Spell(known.Flag, argument)}.";
-        if (hasOption(Expiry.Flag) && ExpiryAdvice(word, argument, Expiry.Flag, "'kv ttl'") is { } advice)
+        if (hasOption(Expiry.Flag) && ExpiryAdvice(word, argument, Expiry.Flag, "'kv upd'") is { } advice)
             return $"To set an expiry, {advice}.";
         return command switch
         {
@@ -61,6 +61,17 @@ internal static class ExtraWords
             _ => null,
         };
     }
+
+    /// <summary>
+    /// Whether a later pair of an MSET is probably meant as an option of a write, ours or Redis's. Words that are also
+    /// common keys, such as "type", count only in capitals, or before a media type.
+    /// </summary>
+    public static bool IsWriteOption(string key, string value) => key.ToUpperInvariant() switch
+    {
+        "EX" or "PX" or "EXAT" or "PXAT" or "KEEPTTL" or "NX" or "XX" => true,
+        "TYPE" => key == "TYPE" || value.Contains('/'),
+        _ => key is "TTL" or "EXPIRE" || ConditionOption.Find(key) is not null,
+    };
 
     private static bool IsFlag(string word) => OptionSpelling.NameIn(word) is not null;
 
@@ -82,7 +93,7 @@ internal static class ExtraWords
         if (!command.Options.Contains(Expiry.Word)) return null;
         var advice = word == "GET" && (argument is null || command.Options.Contains(argument.ToUpperInvariant()))
             ? "read the key with GET first, or use TXN to do both atomically"
-            : ExpiryAdvice(word, argument, Expiry.Word, "TTL key");
+            : ExpiryAdvice(word, argument, Expiry.Word, "UPD");
         return advice is null ? null : $"{command.Name} has no option {word}: {advice}";
     }
 
@@ -101,15 +112,15 @@ internal static class ExtraWords
 
     /// <summary>Translates other ways to set an expiry; returns null if the word is none of them.</summary>
     /// <param name="option">The option that sets a time to live.</param>
-    /// <param name="show">The command that shows it.</param>
-    private static string? ExpiryAdvice(string word, string? argument, string option, string show) => word switch
+    /// <param name="update">The command that replaces a value and keeps its expiry.</param>
+    private static string? ExpiryAdvice(string word, string? argument, string option, string update) => word switch
     {
         "PX" when long.TryParse(argument, NumberStyles.None, CultureInfo.InvariantCulture, out var milliseconds) =>
             $"write {option} {Seconds.Text(milliseconds / 1000.0)}, which is in seconds",
         "TTL" or "EXPIRE" when double.TryParse(argument, CultureInfo.InvariantCulture, out _) =>
             $"write {option} {argument}",
         "PX" or "EXAT" or "PXAT" => $"write {option} and the seconds from now",
-        "KEEPTTL" => $"read the remaining seconds with {show}, and pass them to {option}",
+        "KEEPTTL" => $"use {update}, which keeps the expiry",
         _ => null,
     };
 

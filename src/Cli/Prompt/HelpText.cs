@@ -7,7 +7,7 @@ internal static class HelpText
 {
     private static readonly string[] Writing =
     [
-        "Spaces need \"double\" or 'single' quotes; outside single quotes, \\\" \\\\ \\n \\t \\r",
+        "Spaces need \"double\" or 'single' quotes; in double quotes, \\\" \\\\ \\n \\t \\r",
         "\\0 and \\u0041 are escapes. @file reads a file; @@text begins with an @.",
         "{\"a\": 1} and [1, 2] need no quotes.",
     ];

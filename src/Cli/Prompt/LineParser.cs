@@ -6,8 +6,7 @@ namespace OrleansKv.Cli.Prompt;
 
 /// <summary>Parses a prompt line into a command.</summary>
 /// <param name="readFile">Reads the value that @file stands for.</param>
-/// <param name="warn">Receives warnings about a line that is valid, but probably not what the user meant.</param>
-internal sealed class LineParser(Func<string, Content> readFile, Action<string>? warn = null)
+internal sealed class LineParser(Func<string, Content> readFile)
 {
     /// <summary>
     /// The contents of the files that the current line names. A line may be parsed twice, but a pipe can be read only
@@ -26,6 +25,15 @@ internal sealed class LineParser(Func<string, Content> readFile, Action<string>?
     {
         if (text.TrimStart().StartsWith('#')) return new Line.Nothing();
         _files.Clear();
+        var line = ParseUpToComment(text);
+        if (line is not Line.Store(var command)) return line;
+        RefuseOptions();
+        RefuseLostCharacters(command);
+        return line;
+    }
+
+    private Line ParseUpToComment(string text)
+    {
         try
         {
             return ParseWhole(text);
@@ -62,62 +70,48 @@ internal sealed class LineParser(Func<string, Content> readFile, Action<string>?
         var tokens = _words = Splitter.Split(text);
         if (tokens.Count == 0) return new Line.Nothing();
         var word = tokens[0].Text.ToUpperInvariant();
-        var line = Prompt(word, [.. tokens.Skip(1).Select(t => t.Text)])
+        return Prompt(word, [.. tokens.Skip(1).Select(t => t.Text)])
             ?? (Store(word, [.. tokens.Skip(1)]) is { } store ? new Line.Store(store) : throw Misused(word));
-        if (line is Line.Store) RefuseOptions(KeysIn(word, tokens));
-        Warn(word, tokens);
-        WarnOfLostQuotes(line, tokens);
-        return line;
     }
 
-    /// <summary>The words of a store command that are keys or prefixes.</summary>
-    private static IEnumerable<Token> KeysIn(string word, List<Token> tokens) => word switch
+    /// <summary>Refuses a key or value that is probably meant as an option or a comment.</summary>
+    private void RefuseOptions()
     {
-        "MSET" => tokens.Where((_, at) => at % 2 == 1),
-        "MGET" or "FIND" => tokens.Skip(1),
-        _ => tokens.Skip(1).Take(1),
-    };
-
-    private static void RefuseOptions(IEnumerable<Token> keys)
-    {
-        foreach (var key in keys)
-            if (key.IsPlain && OptionSpelling.NameIn(key.Text) is { } name)
+        foreach (var token in _words)
+            if (token.IsPlain && OptionSpelling.NameIn(token.Text) is { } name)
                 throw CliException.Usage(
-                    $"There is no option {name} at the prompt: HELP lists the words. If you mean a key or a prefix, "
+                    $"There is no option {name} at the prompt: HELP lists the words. If you mean a key or a value, "
                     + "put it in quotes.");
+        var word = _words[0].Text.ToUpperInvariant();
+        if (word is "MGET" or "MSET" && _words.SkipLast(1).Any(token => token.IsHash))
+            throw CliException.Usage(
+                $"The # may be a comment or an argument of {word}. Put a comment on its own line, or the # in quotes.");
+        if (word != "MSET") return;
+        foreach (var pair in _words.Skip(3).Chunk(2))
+            if (pair[0].IsPlain && ExtraWords.IsWriteOption(pair[0].Text, pair[1].Text))
+                throw CliException.Usage(
+                    $"MSET has no option {pair[0].Text}: use SET for each key. If you mean a key, put it in quotes.");
     }
 
     /// <summary>
-    /// Warns of escapes, comments and options that may not be read as intended. It does not print values, which may be
-    /// passwords.
+    /// Refuses a word that would lose a backslash or quotes that are probably a part of it. The error does not show the
+    /// word, which may be a password.
     /// </summary>
-    private void Warn(string word, List<Token> tokens)
+    private void RefuseLostCharacters(StoreCommand command)
     {
-        if (tokens.FindIndex(token => token.BareEscape is not null) is >= 0 and var at)
-            warn?.Invoke(
-                $"{tokens[at].BareEscape} in word {at + 1} is read as an escape. To keep the backslash, put the word "
-                + "in 'single quotes'; if you mean the escape, in \"double quotes\".");
-        if (word is "MGET" or "MSET" && tokens.SkipLast(1).Any(token => token.IsHash))
-            warn?.Invoke($"# is read as an argument of {word}. Put a comment on its own line, or the # in quotes.");
-        if (word == "MSET")
-            foreach (var key in KeysIn(word, tokens).Skip(1).Where(key => key.IsPlain))
-                if (key.Text.ToUpperInvariant() is "EX" or "NX" or "XX" || ConditionOption.Find(key.Text) is not null)
-                    warn?.Invoke($"MSET has no options, so {key.Text} is stored as a key. To confirm that, quote it.");
-    }
-
-    private void WarnOfLostQuotes(Line line, List<Token> tokens)
-    {
-        const int ShownCharacters = 200;
-        // The name of a file is quoted after its sign: GET key >"my file", SET key @"my file".
-        var words = line is Line.Store { Command: StoreCommand.Get } ? tokens.Take(2) : tokens;
-        foreach (var (at, token) in words.Index())
+        foreach (var (at, token) in _words.Index())
         {
-            if (!token.LostQuotes || (token.Text is ['@', .. var path] && _files.ContainsKey(path))) continue;
-            var shown = string.Concat(token.Text.EnumerateRunes().Take(ShownCharacters));
-            warn?.Invoke(
-                $"The quotes inside word {at + 1} are removed, which leaves {shown}"
-                + (shown.Length < token.Text.Length ? "..." : "")
-                + " (to keep them, put the whole word in the other kind of quotes, or write \\' and \\\").");
+            if (token.BareEscape is { } escape)
+                throw CliException.Usage(
+                    $"{escape} in word {at + 1} is ambiguous. To keep the backslash, put the word in 'single quotes'; "
+                    + "if you mean the escape, in \"double quotes\".");
+            // The name of a file is quoted after its sign: GET key >"my file", SET key @"my file".
+            var isFile = (command is StoreCommand.Get && at > 1)
+                || (token.Text is ['@', .. var path] && _files.ContainsKey(path));
+            if (token.LostQuotes && !isFile)
+                throw CliException.Usage(
+                    $"The quotes inside word {at + 1} would be lost. Put the whole word in the other kind of quotes, "
+                    + "or write \\' and \\\".");
         }
     }
 
@@ -137,8 +131,7 @@ internal sealed class LineParser(Func<string, Content> readFile, Action<string>?
     private StoreCommand? Store(string word, Token[] rest) => (word, rest) switch
     {
         ("SET", [var key, var value, .. var options]) => Write(OperationTable.Put, key, value, options),
-        ("UPD", [var key, var value, .. var options]) =>
-            Write(OperationTable.Put, key, value, options, Condition.Exists),
+        ("UPD", [var key, var value, .. var options]) => Update(key, value, options),
         ("PUSH", [var prefix, var value, .. var options]) =>
             new StoreCommand.Push(Write(OperationTable.Put, prefix, value, options)),
         ("TAKE", [{ Text: [.., var last] }]) => new StoreCommand.Take(new() { Prefix = PrefixOf(rest) }, last == '*'),
@@ -174,14 +167,23 @@ internal sealed class LineParser(Func<string, Content> readFile, Action<string>?
         _ => null,
     };
 
+    private StoreCommand.Update Update(Token key, Token value, Token[] options)
+    {
+        var put = Write(OperationTable.Put, key, value, options, Condition.Exists);
+        var hasType = options.Chunk(2).Any(pair => pair[0].Text.Equals("TYPE", StringComparison.OrdinalIgnoreCase));
+        return new(put, hasType ? null : ContentOf(value));
+    }
+
     private StoreCommand.Write Write(
         OperationInfo operation, Token key, Token? value, Token[] options, Condition condition = default)
     {
         double? ttl = null;
         var content = value is { } given ? ContentOf(given) : null;
+        var seen = new HashSet<string>();
         for (var i = 0; i < options.Length; i++)
         {
             var option = options[i].Text.ToUpperInvariant();
+            if (!seen.Add(option)) throw CliException.Usage($"{option} is given twice.");
             if (option is "NX" or "XX" && condition == default && !operation.NeedsKey)
                 condition = option == "NX" ? Condition.Absent : Condition.Exists;
             else if (i + 1 == options.Length) throw TooMany(options[i]);
@@ -197,7 +199,7 @@ internal sealed class LineParser(Func<string, Content> readFile, Action<string>?
     {
         var option = ConditionOption.Find(word.Text) ?? throw TooMany(word);
         var condition = option.Parse(option.TakesValue ? ContentOf(argument) : Content.Text(argument.Text));
-        return before.Kind is ConditionKind.Always or ConditionKind.Exists || before.Kind == condition.Kind
+        return before.Kind is ConditionKind.Always or ConditionKind.Exists
             ? condition
             : throw CliException.Usage($"{option.Word} cannot be combined with another condition.");
     }

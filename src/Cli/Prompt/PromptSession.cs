@@ -55,6 +55,8 @@ internal sealed class PromptSession(
                 Note(e.Code);
             }
         }
+        if (!terminal.InputIsTerminal && _linesRead == 1 && _worst == ExitCode.Ok)
+            throw CliException.Usage("Standard input is empty, so there is no script to run. See 'kv --help'.");
         return terminal.Interactive ? ExitCode.Ok : _worst;
     }
 
@@ -66,7 +68,7 @@ internal sealed class PromptSession(
         return text?.Contains('\uFFFD') == true
             ? throw CliException.Usage(
                 "Nothing was done: the line contains U+FFFD, which terminals put in place of bytes that are not "
-                + "UTF-8. If you mean the character itself, write \\ufffd.")
+                + "UTF-8. If you mean the character itself, write \\ufffd in double quotes.")
             : text;
     }
 
@@ -94,8 +96,6 @@ internal sealed class PromptSession(
         _linesRead++;
         return terminal.ReadLineAsync(prompt, cancellation);
     }
-
-    private void Warn(string text) => Print.Warning(Numbered, text, json);
 
     /// <summary>
     /// Runs the entered text, which may be several pasted commands. It stops at the first usage error.
@@ -155,7 +155,7 @@ internal sealed class PromptSession(
         var begin = terminal.Time.GetTimestamp();
         try
         {
-            line = new LineParser(path => Content.Guess(FileValue.Read(path)), Warn).Parse(text);
+            line = new LineParser(path => Content.Guess(FileValue.Read(path))).Parse(text);
             if (line is Line.Exit) return true;
             await ExecuteAsync(line, scope.Token);
             // GETDEL completes despite an interrupt, but the script ends.

@@ -49,7 +49,7 @@ internal static class ExitCode
           1  incorrect usage, or rejected input
           2  no such key
           3  a condition was not met (server start: running, but not ready;
-             verify: incomplete;
+             verify, import, revert, clear: incomplete;
              node: canceled, or finished but a new node is not serving;
              lock, elect: not acquired in time)
           4  no node could serve the request: definitely not applied

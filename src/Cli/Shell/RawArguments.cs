@@ -60,6 +60,6 @@ internal static class RawArguments
         throw CliException.Usage(
             $"Argument {suspect + 1}, '{arguments[suspect]}', is not valid UTF-8: keys, prefixes and values on "
             + "the command line must be. Read a binary value from a file (@file) or from standard input (@-)."
-            + (bytes is null ? " To use the character U+FFFD itself, write \\ufffd at the prompt." : ""));
+            + (bytes is null ? " To use U+FFFD itself, write \\ufffd at the prompt, in double quotes." : ""));
     }
 }

@@ -15,6 +15,15 @@ internal static class Prefix
         return PrefixPattern.ToPrefix(text);
     }
 
+    /// <summary>Fails a deletion that found nothing because a '*' inside its prefix is not a wildcard.</summary>
+    public static void RefuseUnmatchedPattern(string prefix)
+    {
+        if (prefix.TrimEnd('*').Contains('*'))
+            throw new CliException(
+                ExitCode.NotFound,
+                $"Nothing was deleted under '{Print.Visible(prefix)}': only a '*' at the end is a wildcard.");
+    }
+
     /// <returns>A hint if nothing was found; null if the prefix does not look like a pattern.</returns>
     public static string? Advice(string prefix, string noun = "key") =>
         prefix.IndexOfAny(['*', '?', '[']) is >= 0 and var at

@@ -33,6 +33,12 @@ internal sealed record Content(ReadOnlyMemory<byte> Bytes, string Type)
             ['@', .. var path] => Guess(FileValue.Read(path)),
             _ => Text(argument),
         };
+        // An empty pipe usually means that the command before it has failed.
+        if (content.Bytes.IsEmpty && argument is ['@', .. var source] && source != "/dev/null"
+            && (source == "-" || Devices.Has(source)))
+            throw CliException.Usage(
+                $"{(source == "-" ? "Standard input" : $"'{source}'")} is empty or was already read. If you mean an "
+                + $"empty value, write '' instead of {argument}.");
         return type is null ? content : content.As(type);
     }
 

@@ -57,6 +57,7 @@ internal sealed class FolderOperations(CommandContext context, ServerChoice serv
     public async Task DeleteAsync(KeyRange range, CancellationToken cancellation)
     {
         await DeleteAsync(walk => walk.DeleteAllAsync(range, deleted => _deleted = deleted, cancellation));
+        if (_deleted == 0 && !_hasLostAnswer) Prefix.RefuseUnmatchedPattern(range.Prefix);
         context.Out.WriteLine(context.Json ? $$"""{"deleted":{{_deleted}}}""" : $"deleted {Deleted}");
         if (_deleted == 0 && Prefix.Advice(range.Prefix) is { } advice)
             Print.Warning(context.Terminal, advice, context.Json);

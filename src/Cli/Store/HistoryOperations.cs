@@ -84,6 +84,7 @@ internal sealed class HistoryOperations(CommandContext context, ServerChoice ser
         var report = await _calls.PurgeAsync(purge, cancellation);
         // Fail if the key is unknown, so that a typo does not make the user believe that a secret was purged.
         if (report.Keys == 0 && !purge.IsPrefix) await ReadAsync(purge.Text, cancellation);
+        if (report.Keys == 0 && purge.IsPrefix) Prefix.RefuseUnmatchedPattern(purge.Text);
         if (context.Json) Print.Json(context.Out, report.WriteMembers);
         else if (purge.IsPrefix) context.Out.WriteLine($"purged the history of {Print.Count(report.Keys, "key")}");
         else context.Out.WriteLine(report.Keys > 0 ? "purged" : "there are no earlier revisions");
@@ -102,10 +103,10 @@ internal sealed class HistoryOperations(CommandContext context, ServerChoice ser
         }
         catch (CliException e)
         {
-            var message = $"The keys were deleted, but their histories may still hold the values. {e.Message}";
             // A token that may only write can clear an application, but not purge it.
-            if (e.Code != ExitCode.Usage) throw new CliException(e.Code, message);
-            Print.Warning(context.Terminal, message, context.Json);
+            throw new CliException(
+                e.Code == ExitCode.Usage ? ExitCode.ConditionFailed : e.Code,
+                $"The keys were deleted, but their histories may still hold the values. {e.Message}");
         }
     }
 
@@ -120,12 +121,13 @@ internal sealed class HistoryOperations(CommandContext context, ServerChoice ser
     public async Task KeepAsync(StoreCommand.Keep keep, CancellationToken cancellation)
     {
         var policy = keep.Policy with { Application = context.Client.Access.Application };
-        var loss = keep.Confirm is null ? null : await LossAsync(policy, cancellation);
-        var terminal = context.Terminal;
-        if (loss is not null && terminal.Interactive && !await keep.Confirm!($"{loss} Continue?", cancellation))
-            throw CliException.Usage("Nothing was changed.");
+        if (keep.Confirm is { } confirm && await LossAsync(policy, cancellation) is { } loss)
+        {
+            if (!context.Terminal.Interactive)
+                throw CliException.Usage($"{loss} Without a terminal, confirm it with --yes.");
+            if (!await confirm($"{loss} Continue?", cancellation)) throw CliException.Usage("Nothing was changed.");
+        }
         await _calls.SetPolicyAsync(keep.Policy, cancellation);
-        if (loss is not null && !terminal.Interactive) Print.Warning(terminal, loss, context.Json);
         Show(policy);
     }
 

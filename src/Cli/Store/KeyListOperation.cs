@@ -49,29 +49,24 @@ internal sealed class KeyListOperation(CommandContext context, bool pages)
             await foreach (var page in context.Client.PagesAsync(servers, query, values: true, cancellation))
             {
                 if (KeyListing.EntriesOf(page).ToArray() is not [var entry]) continue;
+                if (!command.IsPattern) RefuseLongerName(query.Prefix, entry.GetProperty("key").GetString()!);
                 isContended = !await TryTakeAsync(entry, servers, cancellation);
                 if (isContended) break;
-                if (!command.IsPattern) WarnOfLongerName(query.Prefix, entry.GetProperty("key").GetString()!);
                 return;
             }
         }
         throw new CliException(ExitCode.NotFound, "There is no key to take.");
     }
 
-    /// <summary>
-    /// Warns if the taken key may belong to another queue. Until a prefix is a sequence, it also matches longer names:
-    /// mail-2 matches mail-2-eu.
-    /// </summary>
-    private void WarnOfLongerName(string prefix, string key)
+    /// <summary>Refuses a key that may belong to another queue: the prefix mail-2 also matches mail-2-eu/1.</summary>
+    private static void RefuseLongerName(string prefix, string key)
     {
         var name = SequenceKeys.PrefixOfEntry(key) ?? key;
         if (prefix is not [.., var last] || !char.IsLetterOrDigit(last) || name.Length <= prefix.Length
             || name[prefix.Length] is '/' or ':') return;
-        Print.Warning(
-            context.Terminal,
-            $"The prefix '{prefix}' ends in the middle of a name, so '{key}' was taken, which may belong to another "
-            + $"queue. End the prefix of a queue with '/', or write '{prefix}*' if you mean all such keys.",
-            context.Json);
+        throw CliException.Usage(
+            $"Nothing was taken: the prefix '{prefix}' ends in the middle of a name, so '{key}' may belong to another "
+            + $"queue. End the prefix of a queue with '/', or write '{prefix}*' if you mean all such keys.");
     }
 
     /// <returns>False if another worker was first.</returns>
@@ -103,7 +98,7 @@ internal sealed class KeyListOperation(CommandContext context, bool pages)
         void Show()
         {
             Print.Key(context.Terminal, entry, context.Json);
-            if (!context.Json) SingleKeyOperations.PrintValue(context.Terminal, value!.Bytes, value.ContentType);
+            if (!context.Json) new SingleKeyOperations(context).PrintValue(value!.Bytes, value.ContentType);
         }
     }
 

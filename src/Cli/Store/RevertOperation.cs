@@ -74,9 +74,7 @@ internal sealed class RevertOperation(CommandContext context, ServerChoice serve
     {
         const string Again = "Run the command again, with --before";
         var before = TimeArguments.Text(Before!.Value);
-        if (PolicyCoverage.Of(command.Text, _policies, Before.Value, Now, isPrefix: true).Traceless is { } why)
-            Print.Warning(
-                context.Terminal, $"Keys that were deleted under this prefix may not be found. {why}", context.Json);
+        var traceless = PolicyCoverage.Of(command.Text, _policies, Before.Value, Now, isPrefix: true).Traceless;
         try
         {
             await foreach (var page in _calls.PagesAsync(command.Text, cancellation))
@@ -91,14 +89,17 @@ internal sealed class RevertOperation(CommandContext context, ServerChoice serve
         {
             throw new CliException(e.Code, $"{e.Message} {Again} {before}, for the rest.");
         }
-        if (_counts.Values.Sum() == 0)
+        if (_counts.Values.Sum() == 0 && traceless is null)
             throw new CliException(
                 ExitCode.NotFound,
                 Prefix.Advice(command.Text) ?? $"No key and no history begins with '{command.Text}'.");
-        Report();
+        if (_counts.Values.Sum() > 0) Report();
         var left = _counts.Where(count => count.Key >= Fate.Unknown).Sum(count => count.Value);
-        if (left > 0 && !command.IsDryRun)
-            throw new CliException(ExitCode.ConditionFailed, $"{Print.Count(left, "key")} could not be reverted.");
+        var problems = new List<string>();
+        if (left > 0 && !command.IsDryRun) problems.Add($"{Print.Count(left, "key")} could not be reverted.");
+        if (traceless is not null)
+            problems.Add($"Keys that were deleted under this prefix may have been missed. {traceless}");
+        if (problems.Count > 0) throw new CliException(ExitCode.ConditionFailed, string.Join(' ', problems));
     }
 
     /// <summary>

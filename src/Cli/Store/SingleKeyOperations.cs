@@ -9,6 +9,9 @@ namespace OrleansKv.Cli.Store;
 /// <summary>Commands on one key, and CLEAR.</summary>
 internal sealed class SingleKeyOperations(CommandContext context)
 {
+    /// <summary>How often an update reads and writes before it gives up on a key that keeps changing.</summary>
+    private const int UpdateRounds = 100;
+
     public async Task WriteAsync(StoreCommand.Write write, ServerChoice servers, CancellationToken cancellation)
     {
         var (key, change, operation) = (write.Key, write.Change, write.Change.Operation);
@@ -53,6 +56,37 @@ internal sealed class SingleKeyOperations(CommandContext context)
         }
     }
 
+    /// <summary>Reads the key's expiry and media type, and writes the value with them by compare-and-set.</summary>
+    public async Task UpdateAsync(StoreCommand.Update update, ServerChoice servers, CancellationToken cancellation)
+    {
+        var put = update.Put;
+        if (update.Untyped is null && put.Change.Ttl != 0)
+        {
+            await WriteAsync(put, servers, cancellation);
+            return;
+        }
+        for (var round = 0; round < UpdateRounds; round++)
+        {
+            var current = await ReadForUpdateAsync(put, servers, cancellation);
+            var change = OperationTable.Put.NewChange(
+                Condition.At(current.Revision!.Value),
+                update.Untyped is { } content ? WithTypeOf(current, content) : put.Change.Value,
+                ttl: put.Change.Ttl,
+                expiresAt: put.Change.Ttl == 0 ? current.ExpiresAt?.ToUnixTimeMilliseconds() ?? 0 : 0);
+            try
+            {
+                await WriteAsync(put with { Change = change }, servers, cancellation);
+                return;
+            }
+            catch (CliException e) when (e.Code == ExitCode.ConditionFailed)
+            {
+                // The key has changed since it was read.
+            }
+        }
+        throw new CliException(
+            ExitCode.Unavailable, "Too many concurrent changes of this key. Nothing was changed; try again.");
+    }
+
     public async Task PushAsync(StoreCommand.Write put, ServerChoice servers, CancellationToken cancellation)
     {
         var prefix = Prefix.Of(put.Key);
@@ -79,7 +113,7 @@ internal sealed class SingleKeyOperations(CommandContext context)
         else if (get.Raw) WriteRaw(reply.Body);
         else if (!bytes) context.Out.WriteLine(Print.OneLine(Encoding.UTF8.GetString(reply.Body.Span)));
         else PrintValue(
-            context.Terminal, reply.Body, reply.ContentType,
+            reply.Body, reply.ContentType,
             $"{(context.IsPrompt ? "'GET key > file'" : "--raw")} writes them unchanged");
     }
 
@@ -102,6 +136,49 @@ internal sealed class SingleKeyOperations(CommandContext context)
     {
         await context.Client.SendAndCheckAsync(servers, KeyRequests.Clear(), cancellation);
         context.Out.WriteLine(context.Json ? "{\"cleared\":true}" : "cleared");
+    }
+
+    /// <exception cref="CliException">The key is absent, or the user's condition does not hold.</exception>
+    private async Task<KvReply> ReadForUpdateAsync(
+        StoreCommand.Write put, ServerChoice servers, CancellationToken cancellation)
+    {
+        var condition = put.Change.Condition;
+        KvReply current;
+        try
+        {
+            var get = KeyRequests.Get(KeyArgument.Parse(put.Key), raw: true);
+            current = await context.SendAsync(servers, get, put.Key, cancellation);
+        }
+        catch (CliException e) when (e.Code == ExitCode.NotFound && condition != Condition.Exists)
+        {
+            throw new CliException(ExitCode.ConditionFailed, "The condition failed: the key does not exist.");
+        }
+        var revision = current.Revision!.Value;
+        if (condition.HoldsFor(new(current.Body, Value.Binary), revision)) return current;
+        var isOfValue = condition.Kind == ConditionKind.Value;
+        var failed = new CliException(
+            ExitCode.ConditionFailed,
+            $"The condition failed: {(isOfValue ? "the value differs" : $"the key is at revision {revision}")}.")
+        {
+            Revision = revision,
+        };
+        throw isOfValue
+            ? await WithHintAsync(failed, put.Key, stored => ConditionHint(stored, condition), servers, cancellation)
+            : failed;
+    }
+
+    private Value WithTypeOf(KvReply current, Content content)
+    {
+        try
+        {
+            return content.As(current.ContentType ?? Value.Binary).ToValue();
+        }
+        catch (CliException e)
+        {
+            throw CliException.Usage(
+                $"{e.Message} The key keeps its media type, unless you give another with "
+                + $"{(context.IsPrompt ? "TYPE" : "--type")}.");
+        }
     }
 
     /// <summary>Reads the value that made a change fail, and adds a hint about it to the error.</summary>
@@ -145,7 +222,7 @@ internal sealed class SingleKeyOperations(CommandContext context)
 
     private void PrintResult(Change change, WriteResult.Committed result)
     {
-        if (result.Value is { } value) PrintValue(context.Terminal, value.Bytes, value.ContentType);
+        if (result.Value is { } value) PrintValue(value.Bytes, value.ContentType);
         else context.Out.WriteLine(change.Operation.Returns switch
         {
             Returns.Number => result.Number?.ToString(CultureInfo.InvariantCulture),
@@ -173,13 +250,22 @@ internal sealed class SingleKeyOperations(CommandContext context)
     private static void PrintText(Terminal terminal, string text) =>
         terminal.Out.WriteLine(terminal.OutputIsTerminal ? Print.Visible(text, lines: true) : text);
 
+    /// <summary>
+    /// Prints a value. A pipe or a file gets exactly its bytes, except from the prompt, whose results are lines.
+    /// </summary>
     /// <param name="advice">
     /// Tells the user how to get the bytes of a binary value. The default also works for a deleted value, which cannot
     /// be read again.
     /// </param>
-    public static void PrintValue(
-        Terminal terminal, ReadOnlyMemory<byte> bytes, string? type, string advice = "'base64 -d' decodes them")
+    public void PrintValue(ReadOnlyMemory<byte> bytes, string? type, string advice = "'base64 -d' decodes them")
     {
+        var terminal = context.Terminal;
+        if (!terminal.OutputIsTerminal && !context.IsPrompt)
+        {
+            if (Utf8.IsValid(bytes.Span)) terminal.Out.Write(Encoding.UTF8.GetString(bytes.Span));
+            else if (!terminal.IsOutputClosed) WriteRaw(bytes);
+            return;
+        }
         if (Utf8.IsValid(bytes.Span))
         {
             PrintText(terminal, Encoding.UTF8.GetString(bytes.Span));

@@ -21,6 +21,10 @@ internal abstract record StoreCommand
             new(key, operation.NewChange(condition, content?.ToValue(), by, (long)Math.Round((ttl ?? 0) * 1000)));
     }
 
+    /// <summary>Replaces the value of an existing key, which keeps its expiry unless the put has one.</summary>
+    /// <param name="Untyped">The new value if it takes the key's media type; null if the user gave a type.</param>
+    public sealed record Update(Write Put, Content? Untyped) : StoreCommand;
+
     /// <param name="Raw">The bytes unchanged, without a trailing newline.</param>
     /// <param name="File">Where to write the bytes instead of the screen.</param>
     public sealed record Get(string Key, bool Raw, string? File = null) : StoreCommand

@@ -37,6 +37,7 @@ internal sealed class StoreCommandRunner(StoreClient client, Terminal terminal, 
     public Task RunAsync(StoreCommand command, ServerChoice servers, CancellationToken cancellation) => command switch
     {
         StoreCommand.Write write => new SingleKeyOperations(_context).WriteAsync(write, servers, cancellation),
+        StoreCommand.Update update => new SingleKeyOperations(_context).UpdateAsync(update, servers, cancellation),
         StoreCommand.Push push => new SingleKeyOperations(_context).PushAsync(push.Put, servers, cancellation),
         StoreCommand.Get get => new SingleKeyOperations(_context).GetAsync(get, servers, cancellation),
         StoreCommand.Clear when client.Access.Application is not null =>

@@ -174,10 +174,11 @@ public class ApplicationCommands
     }
 
     [Fact]
-    public async Task An_export_names_the_applications_that_it_leaves_out()
+    public async Task An_export_does_not_leave_out_applications_unasked()
     {
         await using var cluster = await FilledAsync();
-        Assert.Contains("these applications: bank, shop.", $"{(await cluster.RunAsync("export")).Error}");
+        Assert.Contains("these applications: bank, shop.", await FailAsync(cluster.Terminal(), 1, "export"));
+        Assert.Empty($"{(await cluster.RunAsync("export", "--prefix", "*")).Error}");
         Assert.Empty($"{(await cluster.RunAsync("export", "--application", "shop")).Error}");
     }
 

@@ -77,7 +77,8 @@ public class CopyTargets
             return pages > 1;
         };
         var terminal = cluster.Terminal();
-        Assert.Equal(1, await App.RunAsync(["export"], terminal.Terminal with { IsSameFile = (_, _) => true }));
+        var shared = terminal.Terminal with { IsSameFile = (_, _) => true };
+        Assert.Equal(1, await App.RunAsync(["export", "--prefix", "k"], shared));
         Assert.Empty(terminal.Bytes);
         Assert.Contains("revoked", $"{terminal.Error}");
     }
@@ -178,7 +179,7 @@ public class CopyTargets
 
     [UnixTheory]
     [InlineData("backup", "--force")]
-    [InlineData("export", "--json")]
+    [InlineData("export", "--force")]
     public async Task A_link_stays_a_link_and_the_file_that_it_names_is_replaced(string command, string option)
     {
         await using var cluster = await ApiCluster.StartAsync();
@@ -199,8 +200,8 @@ public class CopyTargets
     /// <summary>As in a container: a mounted file cannot be renamed, and its folder may be read-only.</summary>
     [NamespaceTheory, Tier(2)]
     [InlineData("backup old --force", "mount --bind old old")]
-    [InlineData("export old", "mount --bind old old")]
-    [InlineData("export old",
+    [InlineData("export ./old --force", "mount --bind old old")]
+    [InlineData("export ./old --force",
         "mount --bind . . && cd \"$PWD\" && mount --bind old old && mount -o remount,bind,ro . && ! touch new")]
     public async Task A_mounted_file_is_overwritten(string command, string mounts)
     {

@@ -151,7 +151,7 @@ public sealed class RestoresBesideClients : IAsyncLifetime
         await _from.RunAsync("export", _from.PathOf("lines"));
         await _from.RunAsync("set", card, "changed");
         Assert.Equal("Imported 5 of 5 lines.\n", $"{(await _from.RunAsync("import", _from.PathOf("lines"))).Error}");
-        Assert.Equal("saved\n", $"{(await _from.RunAsync("get", card)).Out}");
+        Assert.Equal("saved", $"{(await _from.RunAsync("get", card)).Out}");
     }
 
     /// <summary>The key of an entry in a sequence whose entries sort before its head.</summary>

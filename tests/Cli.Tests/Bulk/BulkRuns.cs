@@ -11,7 +11,7 @@ public class BulkRuns
     private const string Lines =
         """
         {"key":"a","value":{"x":1.0,"y":[true,null,"grüße"]}}
-        {"key":"b","value":"text"}
+        {"key":"b","value":"text","contentType":"application/json"}
         {"key":"c/d","value":1e400}
         {"key":"e","base64":"AP8KgA==","contentType":"application/octet-stream"}
         {"key":"f","base64":"/w==","contentType":"image/png"}
@@ -71,7 +71,8 @@ public class BulkRuns
         if (!OperatingSystem.IsWindows())
             Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(file));
         cluster.A.FailFirst(int.MaxValue, Replies.Busy);
-        Assert.Equal(4, await cluster.Terminal().RetryAsync("export", file, "--timeout", "0.2"));
+        Assert.Equal(4, await cluster.Terminal().RetryAsync(
+            "export", file, "--force", "--prefix", "*", "--timeout", "0.2"));
         Assert.Equal([file], Directory.GetFiles(Path.GetDirectoryName(file)!, "out*"));
     }
 

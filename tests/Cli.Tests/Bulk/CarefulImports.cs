@@ -18,11 +18,11 @@ public sealed class CarefulImports : IAsyncLifetime
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
     [Theory]
-    [InlineData("""[{"key":"k","value":"aGVsbG8gd29ybGQ="}]""", true)]
-    [InlineData("""[{"key":"app/","value":null},{"key":"k","value":"Zm9v"}]""", true)]
-    [InlineData("""[{"key":"k","value":"aGVsbG8gd29ybGQ=","flags":0}]""", false)]
-    [InlineData("""[{"key":"k","value":"aGVsbG8gd29ybGQ=","contentType":"text/plain"}]""", false)]
-    [InlineData("""[{"key":"k","value":"true"},{"key":"empty","value":""}]""", false)]
+    [InlineData("""{"key":"k","value":"aGVsbG8gd29ybGQ="}""", true)]
+    [InlineData("""{"key":"app/","value":null}{"key":"k","value":"Zm9v"}""", true)]
+    [InlineData("""{"key":"k","value":"aGVsbG8gd29ybGQ=","flags":0}""", false)]
+    [InlineData("""{"key":"k","value":"aGVsbG8gd29ybGQ=","contentType":"text/plain"}""", false)]
+    [InlineData("""{"key":"k","value":"true"}{"key":"empty","value":""}""", false)]
     public async Task A_value_that_may_be_base64_from_Consul_gets_a_warning(string file, bool warns)
     {
         var terminal = new FakeTerminal { Input = file };
@@ -50,7 +50,8 @@ public sealed class CarefulImports : IAsyncLifetime
     [InlineData(",\"value\":\"MQ==\"", "")]
     public async Task Only_a_dump_of_etcd_that_has_values_empties_a_key(string ofB, string expected)
     {
-        await ImportAsync($$"""{"kvs":[{"key":"YQ==","mod_revision":2},{"key":"Yg==","mod_revision":3{{ofB}}}]}""");
+        await ImportAsync(
+            $$"""{"kvs":[{"key":"YQ==","mod_revision":2},{"key":"Yg==","mod_revision":3{{ofB}}}]}""", "--accept-loss");
         Assert.Equal(expected, await GetAsync("a"));
     }
 
@@ -117,7 +118,7 @@ public sealed class CarefulImports : IAsyncLifetime
             saidBefore = $"{terminal.Error}";
             return Task.FromResult(false);
         };
-        Assert.Equal(0, await terminal.RunAsync("import", "-"));
+        Assert.Equal(0, await terminal.RunAsync("import", "-", "--accept-loss"));
         Assert.Contains("use single quotes: 'a'.", saidBefore);
         Assert.Equal("C:\new", await GetAsync("a"));
     }
@@ -136,9 +137,6 @@ public sealed class CarefulImports : IAsyncLifetime
         Assert.Contains("Line 1 ('a') was rejected: the quote is never closed", $"{terminal.Error}");
         Assert.Contains("Line 2 ('b') was rejected: the line is inside", $"{terminal.Error}");
     }
-
-    [Fact]
-    public async Task An_empty_input_gets_a_warning() => Assert.Contains("has no entries", await ImportAsync(""));
 
     private async Task<string> ImportAsync(string text, params string[] options)
     {

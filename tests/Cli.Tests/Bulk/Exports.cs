@@ -13,11 +13,11 @@ public class Exports
 
     [Theory]
     [InlineData(Value.Json, "[1, 2]", "\"value\":[1, 2]")]
-    [InlineData(Value.Json, " \t[1]\r\n", "\"value\":[1]")]
-    [InlineData(Value.Json, "[\n]\n", "\"base64\":\"Wwpd\",\"contentType\":\"application/json\"")]
-    [InlineData(Value.Json, "", "\"value\":\"\"")]
-    [InlineData(Value.Json, "1,\"key\":\"x\"", "\"value\":\"1,\\\"key\\\":\\\"x\\\"\"")]
-    [InlineData(Value.Json, " {\n\u001f😀", "\"value\":\" {\\n\\u001F😀\"")]
+    [InlineData(Value.Json, "\"a\"", "\"value\":\"a\",\"contentType\":\"application/json\"")]
+    [InlineData(Value.Json, " 1 ", "\"base64\":\"IDEg\",\"contentType\":\"application/json\"")]
+    [InlineData(Value.Json, "[\n]\n", "\"base64\":\"WwpdCg==\",\"contentType\":\"application/json\"")]
+    [InlineData(Value.Json, "", "\"base64\":\"\",\"contentType\":\"application/json\"")]
+    [InlineData(Value.Json, "1,2", "\"base64\":\"MSwy\",\"contentType\":\"application/json\"")]
     [InlineData("application/json; v=1", " 1 ", "\"base64\":\"IDEg\",\"contentType\":\"application/json; v=1\"")]
     [InlineData("text/plain", " 1\n\u001f😀", "\"value\":\" 1\\n\\u001f😀\",\"contentType\":\"text/plain\"")]
     public async Task A_value_has_the_same_form_with_any_key_and_expiry(string type, string stored, string members)
@@ -58,7 +58,7 @@ public class Exports
         await cluster.SetAsync("expired", One, cluster.Clock.GetUtcNow().AddHours(1).ToUnixTimeMilliseconds());
         await cluster.RunAsync("set", "own", "1", "--type", Value.Json, "--application", "shop");
         cluster.Clock.Offset = TimeSpan.FromHours(2);
-        Assert.Equal(LineOf("plain"), await ExportAsync(cluster));
+        Assert.Equal(LineOf("plain"), await ExportAsync(cluster, "--prefix", "*"));
         Assert.Equal(LineOf("own"), await ExportAsync(cluster, "--application", "shop"));
     }
 
@@ -131,6 +131,34 @@ public class Exports
         Assert.Equal(ExitCode.Internal, await terminal.RunAsync("export"));
         Assert.Contains("sent a damaged answer", $"{terminal.Error}", StringComparison.Ordinal);
         Assert.Empty(terminal.Bytes);
+    }
+
+    [Fact]
+    public async Task An_existing_file_is_replaced_only_by_force()
+    {
+        await using var cluster = await ApiCluster.StartAsync();
+        await cluster.SetAsync("k", One);
+        var file = cluster.PathOf("notes.txt");
+        await File.WriteAllTextAsync(file, "notes");
+        var terminal = cluster.Terminal();
+        Assert.Equal(1, await terminal.RunAsync("export", file));
+        Assert.Contains("--force", $"{terminal.Error}");
+        Assert.Equal("notes", await File.ReadAllTextAsync(file));
+        await cluster.RunAsync("export", file, "--force");
+        Assert.Equal(LineOf("k"), await File.ReadAllTextAsync(file));
+    }
+
+    [Theory]
+    [InlineData("jobs/"), InlineData("jo")]
+    public async Task An_imported_sequence_continues_after_its_deleted_entries(string prefix)
+    {
+        await using var from = await ApiCluster.StartAsync();
+        await using var to = await ApiCluster.StartAsync();
+        foreach (var sequence in new[] { "jobs/", "jobs/", "other/" }) await from.PushAsync(sequence);
+        await from.DeleteAsync(SequenceKeys.KeyAt("jobs/", 2));
+        await from.RunAsync("export", from.PathOf("f.jsonl"), "--prefix", prefix);
+        await to.RunAsync("import", from.PathOf("f.jsonl"));
+        Assert.Equal((3, 1), (await to.PushAsync("jobs/"), await to.PushAsync("other/")));
     }
 
     /// <returns>The lines that an export has for the new keys.</returns>

@@ -26,7 +26,7 @@ public class ForeignFormats
     {
         await using var cluster = await ApiCluster.StartAsync();
         var terminal = cluster.Terminal(Etcd);
-        Assert.Equal(1, await terminal.RunAsync("import", "-"));
+        Assert.Equal(1, await terminal.RunAsync("import", "-", "--accept-loss"));
         var stored = cluster.Entries;
         Assert.Equal(["app/bin", "app/empty", "app/leased", "app/name"], stored.Keys.Order());
         Assert.Equal([0, 255, 1], stored["app/bin"].Bytes);
@@ -82,11 +82,12 @@ public class ForeignFormats
     [InlineData("""[{"key":"a","value":"MQ=="},{"key":"b","flags":0,"value":"Mg=="},{"key":"c","value":"Mw=="}]""",
         "a=1", "b=2", "c=3")]
     [InlineData("""[{"key":"a","value":"MQ=="}][{"key":"b","flags":0,"value":"Mg=="}]{"key":"c","value":"Mw=="}""",
-        "a=\"MQ==\"", "b=2", "c=\"Mw==\"")]
+        "!1", "b=2", "c=\"Mw==\"")]
     [InlineData("""[{"key":"a","value":"MQ=="},{"key":"b","flags":"0","value":"Mg=="}]""", "a=1", "b=2")]
     [InlineData("set -a\nA=1\nB=2\n", "!1", "A=1", "B=2")]
     [InlineData("FIELDS=id,key,value\n", "FIELDS=id,key,value")]
-    [InlineData(" \n")]
+    [InlineData("A='Let\\'s'\nB='say \\'hi\\'' # why\nC='C:\\Temp\\'\nD='D:\\' # it's\nE='a\\b'",
+        "A=Let's", "B=say 'hi'", "C=C:\\Temp\\", "D=D:\\", "E=a\\b")]
     public async Task Every_entry_is_read_exactly_or_rejected_with_its_line(string text, params string[] entries)
     {
         Assert.Equal(entries, await ReadAsync(Encoding.UTF8.GetBytes(text)));
@@ -144,7 +145,7 @@ public class ForeignFormats
     {
         await using var cluster = await ApiCluster.StartAsync();
         var terminal = cluster.Terminal(text);
-        Assert.Equal(0, await terminal.RunAsync("import", "-"));
+        Assert.Equal(0, await terminal.RunAsync("import", "-", "--accept-loss"));
         Assert.Contains(warning, $"{terminal.Error}");
         Assert.Equal(Value.PlainText, cluster.Entries["a"].Type);
     }

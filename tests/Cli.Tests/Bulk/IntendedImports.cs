@@ -107,7 +107,7 @@ public sealed class IntendedImports : IAsyncLifetime
     [Theory]
     [InlineData("key,value\n-,-\n---,---\n", 0, "-=- ---=---", "looks like a rule of the table, but is stored: '---'")]
     [InlineData("key|value\n+|=\n", 0, "+==", "1 of 1"), InlineData("key,value\n-,---\n", 0, "-=---", "1 of 1")]
-    [InlineData("| key | value |\n| a | 1 | why\n", 0, "a=1", "Text after the last column is not imported")]
+    [InlineData("| key | value |\n| a | 1 | why\n", 1, "", "Text after the last column is not imported")]
     [InlineData("| key | value |\n| `a` | 1 |\n", 0, "`a`=1", "backticks")]
     [InlineData("| key | value |\n| a | x \\| y |\n", 1, "", "more fields than the header")]
     public async Task Other_layout_in_a_table_is_reported(string text, int code, string stored, string said)
@@ -130,8 +130,8 @@ public sealed class IntendedImports : IAsyncLifetime
     [Theory]
     [InlineData("| key | value |\n|-|-|\na | 1 |\n| b | 2 |\n", 1, "b=2", "does not begin with '|'")]
     [InlineData("key,\tvalue\na,\t1\n", 0, "a=1", "without the spaces around fields")]
-    [InlineData("key,value,\na,1,5\n", 0, "a=1", "column without a name is not imported: 'a'")]
-    [InlineData("a,1\nb,2\nkey,value\nz,3\n", 0, "z=3", "The header has 2 lines with fields above it")]
+    [InlineData("key,value,\na,1,5\n", 1, "", "column without a name is not imported")]
+    [InlineData("a,1\nb,2\nkey,value\nz,3\n", 1, "", "The header has 2 lines with fields above it")]
     [InlineData("key,value\nValue,Key\n", 0, "Value=Key", "looks like another header")]
     [InlineData("key,value\na,\"\nb,2\nc,\"\n", 0, "a=\nb,2\nc,", "lines that look like rows: 'a'")]
     [InlineData("key;value;note\r\na;1;\"x\r\nb;2;5\"\r\n", 0, "a=1", "lines that look like rows: 'a'")]
@@ -178,7 +178,8 @@ public sealed class IntendedImports : IAsyncLifetime
     {
         var file = _cluster.PathOf("input");
         await File.WriteAllBytesAsync(file, Encoding.Latin1.GetBytes(text));
-        Assert.Contains($"{{\"warning\":\"{warning}", $"{(await _cluster.RunAsync("import", file, "--json")).Error}");
+        var run = await _cluster.RunAsync("import", file, "--json", "--accept-loss");
+        Assert.Contains($"{{\"warning\":\"{warning}", $"{run.Error}");
     }
 
     [Theory]
@@ -214,19 +215,61 @@ public sealed class IntendedImports : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_export_names_its_file_and_warns_if_that_looks_like_a_prefix()
+    public async Task An_export_refuses_a_file_name_that_may_be_a_prefix()
     {
         var (shop, other) = (_cluster.PathOf("shop"), _cluster.PathOf("all.jsonl"));
         await _cluster.RunAsync("mset", $"{shop}/cart", "1", "user", "2");
         Assert.Equal($"Exported 2 keys to '{other}'.\n", $"{(await _cluster.RunAsync("export", other)).Error}");
-        Assert.Contains($"use --prefix '{shop}'", $"{(await _cluster.RunAsync("export", shop)).Error}");
-        Assert.Equal(2, File.ReadAllLines(shop).Length);
-        foreach (var prefix in new[] { "no-such-shop/", "no-such-shop/cart", _cluster.Folder })
+        foreach (var prefix in new[] { "shop", shop, "no-such-shop/", "no-such-shop/cart", _cluster.Folder })
         {
             var terminal = _cluster.Terminal();
             Assert.Equal(1, await terminal.RunAsync("export", prefix));
             Assert.Contains($"use --prefix '{prefix}'", $"{terminal.Error}");
+            Assert.Equal(prefix == "shop", $"{terminal.Error}".Contains("write ./shop"));
+            Assert.False(File.Exists(prefix));
         }
+        await _cluster.RunAsync("export", "./" + Path.GetRelativePath(".", shop));
+        Assert.Equal(2, File.ReadAllLines(shop).Length);
+    }
+
+    [Theory]
+    [InlineData("""[{"key":"motd","value":"welcome"}]""", 1, "")]
+    [InlineData("""[{"key":"n","value":1},{"key":"k","value":"aGk="}]""", 1, "n=1")]
+    [InlineData("""[{"key":"motd","value":"welcome","contentType":"text/plain"}]""", 0, "motd=welcome")]
+    [InlineData("""{"key":"motd","value":"welcome"}""", 0, "motd=\"welcome\"")] // an export of 1.0
+    public async Task A_string_in_an_array_needs_a_media_type(string text, int code, string stored)
+    {
+        Assert.Equal(code == 1, (await ImportAsync(code, text)).Contains("the string may be text"));
+        Assert.Equal(stored, Stored);
+    }
+
+    [Theory]
+    [InlineData("""[{"key":"a","flags":42,"value":"MQ=="}]""", "Consul flags", "a=1")]
+    [InlineData("""[{"key":"a","flags":0,"value":"MQ==","session":"s"}]""", "Consul sessions", "a=1")]
+    [InlineData("""
+        [{"key":"a","flags":0,"value":"MQ==","namespace":"x"},{"key":"a","flags":0,"value":"Mg==","namespace":"y"}]
+        """, "Consul namespaces", "a=2")]
+    [InlineData("""{"kvs":[{"key":"YQ==","mod_revision":2,"value":"MQ==","lease":7587}]}""", "etcd leases", "a=1")]
+    [InlineData("""{"kvs":[{"key":"YQ==","mod_revision":2}]}""", "--keys-only", "a=")]
+    [InlineData("key,value,ttl\na,1,60\n", "does not expire", "a=1")]
+    [InlineData("b,2\nkey,value\na,1\n", "above the header", "a=1")]
+    [InlineData("a=\"C:\\new\"", "use single quotes", "a=C:\new")]
+    public async Task An_entry_that_loses_a_part_is_imported_only_if_the_user_accepts_that(
+        string text, string loss, string stored)
+    {
+        Assert.Matches($"{loss}.*use --accept-loss", await ImportAsync(1, text));
+        Assert.Equal("", Stored);
+        Assert.Contains(loss, await ImportAsync(0, text, "--accept-loss"));
+        Assert.Equal(stored, Stored);
+    }
+
+    [Theory]
+    [InlineData("", 1), InlineData(" \r\n", 1), InlineData("\uFEFF", 1), InlineData("[]", 0)]
+    public async Task An_empty_input_is_refused_but_an_empty_list_is_not(string text, int code)
+    {
+        Assert.Equal(code == 1, (await ImportAsync(code, text)).Contains("is empty"));
+        await File.WriteAllTextAsync(_cluster.PathOf("in"), text);
+        Assert.Equal(code, await _cluster.Terminal().RunAsync("import", _cluster.PathOf("in")));
     }
 
     /// <summary>Runs the command that import prints for a file in a shell, as a user who copies it would.</summary>
@@ -244,10 +287,10 @@ public sealed class IntendedImports : IAsyncLifetime
         Assert.StartsWith("Imported", await ImportAsync(0, await shell.StandardOutput.ReadToEndAsync()));
     }
 
-    private async Task<string> ImportAsync(int code, string text)
+    private async Task<string> ImportAsync(int code, string text, params string[] options)
     {
         var terminal = _cluster.Terminal(text);
-        Assert.True(code == await terminal.RunAsync("import", "-"), $"{terminal.Error}");
+        Assert.True(code == await terminal.RunAsync(["import", "-", .. options]), $"{terminal.Error}");
         return $"{terminal.Error}";
     }
 }

@@ -66,12 +66,12 @@ public sealed class Causes : IAsyncLifetime
     [InlineData("mail-2-eu", "mail-2", true), InlineData("q10/", "q1", true)]
     [InlineData("mail-2-eu", "mail-2*", false), InlineData("mail-2-eu", "mail-2-eu", false)]
     [InlineData("jobs/", "jobs", false), InlineData("jobs/high/", "jobs/", false), InlineData("q/", "q/000", false)]
-    public async Task A_take_warns_if_its_prefix_ends_in_the_middle_of_a_name(string queue, string prefix, bool warns)
+    public async Task A_take_is_refused_if_its_prefix_ends_in_the_middle_of_a_name(
+        string queue, string prefix, bool isRefused)
     {
-        await _cluster.RunAsync("push", queue, "job");
-        var taken = await _cluster.RunAsync("take", prefix);
-        Assert.EndsWith("\njob\n", $"{taken.Out}");
-        Assert.Equal(warns, $"{taken.Error}".Contains("ends in the middle of a name"));
+        await _cluster.RunAsync("set", SequenceKeys.KeyAt(queue, 1), "job");
+        var said = await FailAsync(isRefused ? 1 : 0, ["take", prefix]);
+        Assert.Equal((isRefused, isRefused), (said.Contains("in the middle of a name"), _cluster.Entries.Count == 1));
     }
 
     [Theory]

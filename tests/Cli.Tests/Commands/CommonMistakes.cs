@@ -16,18 +16,20 @@ public sealed class CommonMistakes : IAsyncLifetime
     [InlineData("set k -", true), InlineData("upd k -", true), InlineData("append k -", true)]
     [InlineData("push q/ -", true), InlineData("mset a 1 k -", true), InlineData("set k /dev/stdin", true)]
     [InlineData("set k -- -", false), InlineData("set - v", false), InlineData("set k @-", false)]
-    public async Task A_dash_as_a_value_gets_a_warning_that_names_standard_input(string words, bool warns)
+    public async Task A_dash_as_a_value_is_refused_with_the_form_for_standard_input(string words, bool isRefused)
     {
-        await _cluster.RunAsync("set", "k", "");
-        var said = await RunAsync(0, words, "report\n");
-        if (warns) Assert.Contains("write @-", said);
-        else Assert.Equal("", said);
+        var said = await RunAsync(isRefused ? 1 : 0, words, "report\n");
+        Assert.Equal((isRefused, isRefused ? 0 : 1), (said.Contains("write @-"), _cluster.Changes));
     }
 
-    [Fact]
-    public async Task Empty_standard_input_gets_a_warning()
+    [Theory]
+    [InlineData("set k @-"), InlineData("append k @-"), InlineData("push q/ @-")]
+    [InlineData("del k --if-value @-"), InlineData("mset a 1 k @-")]
+    public async Task Empty_standard_input_is_not_a_value(string words)
     {
-        Assert.Contains("Standard input is empty", await RunAsync(0, "set k @-"));
+        Assert.Contains("Standard input is empty", await RunAsync(1, words));
+        Assert.Equal(0, _cluster.Changes);
+        await _cluster.RunAsync("set", "k", "");
         Assert.Empty(_cluster.Entries["k"].Bytes);
     }
 
@@ -78,7 +80,7 @@ public sealed class CommonMistakes : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("SET a 1 PX 5000", "write EX 5,"), InlineData("SET a 1 KEEPTTL", "with TTL key, and pass them to EX")]
+    [InlineData("SET a 1 PX 5000", "write EX 5,"), InlineData("SET a 1 KEEPTTL", "use UPD")]
     [InlineData("SET a 1 --ttl 60", "with EX 60"), InlineData("SET a --ttl 60", "with EX 60")]
     [InlineData("PUSH q/ 1 --ttl=60", "with EX 60"), InlineData("SET a 1 --if-absent", "with NX")]
     [InlineData("SET a 1 TTL 60", "write EX 60"), InlineData("SET a 1 EXAT 1", "seconds from now")]
@@ -115,7 +117,7 @@ public sealed class CommonMistakes : IAsyncLifetime
     [InlineData("9223372036854775808", "does not fit in 64 bits")]
     public async Task A_failed_increment_names_what_is_wrong_with_the_value(string value, string cause)
     {
-        await RunAsync(0, "set n @-", value);
+        await _cluster.SetAsync("n", Value.FromText(value));
         Assert.Contains(cause, (await RunAsync(1, "incr n")).Split("nothing was changed.")[1]);
     }
 

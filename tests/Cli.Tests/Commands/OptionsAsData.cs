@@ -28,6 +28,10 @@ public sealed class OptionsAsData : IAsyncLifetime
     [InlineData("del --prefix --json --yes", "write --prefix=--json")]
     [InlineData("keys --from -x", "write --from=-x")]
     [InlineData("--application --json set k v", "--application needs a value")]
+    [InlineData("set k --yes", "put '--' before it"), InlineData("push q/ --stdin", "no option --stdin")]
+    [InlineData("mset k --ttl=60 l 1", "no option --ttl"), InlineData("mset m 1 EX 10", "no option EX")]
+    [InlineData("set k v --if-value -x", "write --if-value=-x")]
+    [InlineData("keys --count --reverse", "not both"), InlineData("watch --count 0", "from 1")]
     public async Task A_word_that_is_spelled_like_an_option_is_refused(string words, string said)
     {
         var terminal = _cluster.Terminal();
@@ -37,17 +41,14 @@ public sealed class OptionsAsData : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("mset -5 -x -Nx3f --other", "-5=-x -Nx3f=--other", "")]
-    [InlineData("mset - 1 --- 2 --a/b 3", "-=1 ---=2 --a/b=3", "")]
-    [InlineData("mset a 1 -- --ttl --json", "--ttl=--json a=1", "")]
-    [InlineData("set k --dry-run", "k=--dry-run", "--dry-run is an option of kv")]
-    [InlineData("mset k --ttl=60 l 1", "k=--ttl=60 l=1", "put '--' before it")]
-    public async Task Other_keys_and_all_values_are_stored(string words, string stored, string warning)
+    [InlineData("mset -5 -1 -Nx3f --a/b", "-5=-1 -Nx3f=--a/b")]
+    [InlineData("mset - 1 --- 2 --a/b 3", "-=1 ---=2 --a/b=3")]
+    [InlineData("mset a 1 -- --ttl --json EX 1", "--ttl=--json EX=1 a=1")]
+    [InlineData("set k -- --yes", "k=--yes"), InlineData("mset ex 1 type a ttl 2", "ex=1 ttl=2 type=a")]
+    public async Task Other_keys_and_values_are_stored(string words, string stored)
     {
-        var said = $"{(await _cluster.RunAsync(words.Split(' '))).Error}";
+        Assert.Equal("", $"{(await _cluster.RunAsync(words.Split(' '))).Error}");
         Assert.Equal(stored, await StoredAsync());
-        Assert.Equal(warning == "", said == "");
-        Assert.Contains(warning, said);
     }
 
     [Fact]
@@ -55,15 +56,19 @@ public sealed class OptionsAsData : IAsyncLifetime
     {
         await _cluster.RunAsync("mset", "--", "--old", "-x", "k", "-x");
         await _cluster.RunAsync("del", "--prefix=--old", "--yes");
-        await _cluster.RunAsync("set", "k", "new", "--if-value", "-x");
+        await _cluster.RunAsync("set", "k", "new", "--if-value=-x");
         Assert.Equal("k=new", await StoredAsync());
     }
 
     [Theory]
     [InlineData("MSET a 1 --ttl 60", 1, "", "put it in quotes")]
     [InlineData("LS -l", 1, "", "no option -l")]
-    [InlineData("MSET '--ttl' --json -5 -x", 0, "--ttl=--json -5=-x", "")]
-    [InlineData("MSET a 1 EX 60", 0, "EX=60 a=1", "MSET has no options")]
+    [InlineData("MSET '--ttl' '--json' -5 '-x'", 0, "--ttl=--json -5=-x", "")]
+    [InlineData("SET k --yes", 1, "", "put it in quotes")]
+    [InlineData("MSET m 1 EX 10", 1, "", "no option EX"), InlineData("MSET m 1 px 10 # why", 1, "", "comment")]
+    [InlineData("MSET m 1 type text/html", 1, "", "no option type")]
+    [InlineData("MSET m 1 'EX' 10", 0, "EX=10 m=1", "")]
+    [InlineData("SET k v EX 10 EX 20", 1, "", "given twice"), InlineData("", 1, "", "no script")]
     public async Task The_prompt_takes_such_a_key_only_in_quotes(string line, int code, string stored, string said)
     {
         var terminal = _cluster.Terminal(line);

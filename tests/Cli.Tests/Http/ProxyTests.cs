@@ -66,13 +66,14 @@ public class ProxyTests
     }
 
     [Fact]
-    public async Task The_password_of_a_valid_address_is_dropped_with_a_warning()
+    public async Task The_password_of_a_valid_address_is_refused()
     {
         await using var cluster = await BehindProxyAsync();
         var said = await RefusedAsync(
-            cluster, "set", "k", TooLarge, "--server", cluster.A.Address.Replace("//", "//me:secret@"));
+            cluster, "set", "k", "v", "--server", cluster.A.Address.Replace("//", "//me:secret@"));
         Assert.Contains("are not sent", said);
-        Assert.Contains($"A proxy at {cluster.A.Address} ", said);
+        Assert.DoesNotContain("secret", said);
+        Assert.Equal(0, cluster.Changes);
     }
 
     private static async Task<string> RefusedAsync(ApiCluster cluster, params string[] words)

@@ -95,7 +95,7 @@ public class Retries
         await using var cluster = await ApiCluster.StartAsync();
         cluster.Put("k", "v"u8.ToArray(), "text/plain");
         cluster.A.FailFirst(3, Abort);
-        Assert.Equal("v\n", (await cluster.RunAsync("get", "k")).Out.ToString());
+        Assert.Equal("v", (await cluster.RunAsync("get", "k")).Out.ToString());
     }
 
     [Fact]

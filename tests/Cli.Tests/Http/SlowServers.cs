@@ -58,7 +58,7 @@ public class SlowServers
         await using var cluster = await ApiCluster.StartAsync(5);
         cluster.A.Hangs = cluster.B.Hangs = true;
         await cluster.RunAsync("set", "k", "v");
-        Assert.Equal("v\n", $"{(await cluster.RunAsync("get", "k")).Out}");
+        Assert.Equal("v", $"{(await cluster.RunAsync("get", "k")).Out}");
         Assert.Empty(cluster.A.Requests.Concat(cluster.B.Requests));
     }
 

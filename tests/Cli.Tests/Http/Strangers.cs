@@ -17,7 +17,7 @@ public class Strangers
         cluster.Put("k", "v"u8.ToArray(), "text/plain");
         cluster.A.FailFirst(int.MaxValue, context => SendAsync(context, status));
         var terminal = await cluster.RunAsync("get", "k");
-        Assert.Equal("v\n", terminal.Out.ToString());
+        Assert.Equal("v", terminal.Out.ToString());
         Assert.Equal(
             $"A sent a response that is not from an OrleansKv node ({cluster.A.Address} answered {status} with the "
             + "page 'Sign in'); B answered\n",

@@ -22,7 +22,7 @@ public sealed class WrongClocks
         await cluster.RunAsync("set", "kept", "mine");
         Assert.Contains("Read 1 of 2", $"{(await cluster.RunAsync("import", file, "--dry-run")).Error}");
         await cluster.RunAsync("import", file);
-        Assert.Equal("mine\n", $"{(await cluster.RunAsync("get", "kept")).Out}");
+        Assert.Equal("mine", $"{(await cluster.RunAsync("get", "kept")).Out}");
 
         await cluster.RunAsync("backup", cluster.PathOf("backup"));
         await cluster.RunAsync("del", "live");

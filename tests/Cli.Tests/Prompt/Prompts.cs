@@ -95,7 +95,8 @@ public class Prompts
         var (put, v) = (OperationTable.Put, Value.FromText("v"));
         Assert.Equal(new StoreCommand.Write("k", put.NewChange(default, v, ttl: 60_000)), Store("sEt k v eX 60"));
         Assert.Equal(new StoreCommand.Write("k", put.NewChange(Condition.Absent, v)), Store("SET k v NX"));
-        Assert.Equal(new StoreCommand.Write("k", put.NewChange(Condition.Exists, v)), Store("upd k v"));
+        var update = Assert.IsType<StoreCommand.Update>(Store("upd k v"));
+        Assert.Equal(new StoreCommand.Write("k", put.NewChange(Condition.Exists, v)), update.Put);
     }
 
     [Fact]

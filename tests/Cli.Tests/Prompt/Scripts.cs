@@ -6,8 +6,6 @@ namespace OrleansKv.Cli.Tests.Prompt;
 /// <summary>Scripts for the prompt, as people write and save them. docs/cli.md, Scripts.</summary>
 public class Scripts
 {
-    private const string Removed = "Warning: Line 1: The quotes inside word 3 are removed, which leaves ";
-
     [Theory]
     [InlineData("#!/usr/bin/env kv\n  # it's \\a \"comment {\nSET k v", "v")]
     [InlineData("SET k v # it's a comment", "v")]
@@ -27,20 +25,19 @@ public class Scripts
         Assert.Equal((0, value, ""), await RunAsync(Encoding.UTF8.GetBytes(script)));
 
     [Theory]
-    [InlineData("SET k old\nSET k Bug #5", 1, "old", "Line 2: '#5' is one argument too many")]
-    [InlineData("MSET k v # note", 0, "v", "Warning: Line 1: # is read as an argument of MSET.")]
-    [InlineData("# x\nSET k [1,\n2]\nSET k CORP\\rita", 0, "CORP\rita", @"Warning: Line 4: \r in word 3")]
-    [InlineData(@"SET k CORP\u0041b", 0, "CORPAb", @"Warning: Line 1: \u0041 in word 3")]
-    [InlineData(@"SET k \\server # a share", 0, @"\server", @"Warning: Line 1: \\ in word 3")]
-    [InlineData("SET k ['a','b']", 0, "[a,b]", Removed + "[a,b] (")]
-    [InlineData("SET k a=\"b c\"", 0, "a=b c", Removed + "a=b c (")]
-    [InlineData("SET k 'it''s' # SQL", 0, "its", Removed + "its (")]
-    [InlineData("MSET k \"a\"b", 0, "ab", Removed + "ab (")]
-    public async Task What_is_probably_not_meant_is_reported(string script, int code, string value, string said)
+    [InlineData("SET k Bug #5", "'#5' is one argument too many")]
+    [InlineData("MSET k v # note", "The # may be a comment or an argument of MSET.")]
+    [InlineData(@"SET k C:\new", "'single quotes'; if you mean the escape, in \"double quotes\"")]
+    [InlineData(@"SET k CORP\u0041b", @"\u0041 in word 3"), InlineData(@"DEL k\rita", @"\r in word 2")]
+    [InlineData(@"SET k \\server # a share", @"\\ in word 3")]
+    [InlineData("SET k ['a','b']", "quotes inside word 3"), InlineData("SET k a=\"b c\"", "quotes inside word 3")]
+    [InlineData("SET k 'it''s' # SQL", "quotes inside word 3"), InlineData("MSET k \"a\"b", "quotes inside word 3")]
+    public async Task What_is_probably_not_meant_is_refused(string line, string said)
     {
-        var run = await RunAsync(Encoding.UTF8.GetBytes(script));
-        Assert.Equal((code, value), (run.Code, run.Value));
-        Assert.StartsWith(said, Assert.Single(run.Errors.TrimEnd().Split('\n')), StringComparison.Ordinal);
+        var run = await RunAsync(Encoding.UTF8.GetBytes($"SET k old\n{line}"));
+        Assert.Equal((1, "old"), (run.Code, run.Value));
+        Assert.StartsWith("Line 2: ", run.Errors, StringComparison.Ordinal);
+        Assert.Contains(said, Assert.Single(run.Errors.TrimEnd().Split('\n')), StringComparison.Ordinal);
     }
 
     [Theory]

@@ -1,3 +1,4 @@
+using System.Text;
 using OrleansKv.Cli.Tests.Support;
 
 namespace OrleansKv.Cli.Tests.Shell;
@@ -5,7 +6,7 @@ namespace OrleansKv.Cli.Tests.Shell;
 /// <summary>A binary value never looks like text: docs/cli.md, Keys and values.</summary>
 public class BinaryValues
 {
-    private const string Dump = """[{"key":"k","flags":0,"value":"8080"}]""";
+    private const string Dump = """{"key":"k","base64":"8080"}""";
 
     [Theory]
     [InlineData("import - --dry-run", "k = 8080", "", "as base64")]
@@ -45,10 +46,26 @@ public class BinaryValues
     [InlineData("postgres", true), InlineData("/usr/bin", true), InlineData("DEADBEEF01AB", true)]
     [InlineData("ODA4MA==", false), InlineData("Zm9v", false), InlineData("AP8B", false), InlineData("", false)]
     [InlineData("/w==", false), InlineData("iVBORw0KGgoAAAANSUhEUgAA", false)]
-    public async Task An_import_warns_about_a_value_that_is_base64_only_by_chance(string value, bool warns)
+    public async Task An_import_rejects_a_value_that_is_base64_only_by_chance(string value, bool isRejected)
     {
-        var terminal = new FakeTerminal { Input = Dump.Replace("8080", value) };
-        Assert.Equal(0, await terminal.RunAsync("import", "-", "--dry-run"));
-        Assert.Equal(warns, $"{terminal.Error}".Contains("looks as if it was not encoded"));
+        var terminal = new FakeTerminal { Input = $$"""[{"key":"k","flags":0,"value":"{{value}}"}]""" };
+        Assert.Equal(isRejected ? 1 : 0, await terminal.RunAsync("import", "-", "--dry-run", "--accept-loss"));
+        Assert.Equal(isRejected, $"{terminal.Error}".Contains("looks like plain text"));
+    }
+
+    [Theory]
+    [InlineData("ff0001"), InlineData("000102"), InlineData("6162"), InlineData("efbbbf610d0a"), InlineData("")]
+    public async Task A_pipe_or_a_file_gets_exactly_the_bytes_of_a_value(string hex)
+    {
+        await using var cluster = await ApiCluster.StartAsync();
+        var bytes = Convert.FromHexString(hex);
+        foreach (var command in new[] { "get", "getdel", "take" })
+        {
+            cluster.Put("k", bytes, Value.Binary);
+            var run = await cluster.RunAsync(command, "k");
+            byte[] expected = command == "take" ? [.. "k\n"u8, .. bytes] : bytes;
+            Assert.Equal(expected, Encoding.UTF8.GetBytes($"{run.Out}").Concat(run.Bytes));
+            Assert.Equal("", $"{run.Error}");
+        }
     }
 }

@@ -14,7 +14,7 @@ public class ControlCharacters
     [InlineData("export")]
     [InlineData("get json --json")]
     [InlineData("mget json --json")]
-    [InlineData("take j --json")]
+    [InlineData("take json --json")]
     [InlineData("getdel json --json")]
     public async Task JSON_has_the_same_value_on_a_terminal_and_the_same_bytes_in_a_pipe(string line)
     {

@@ -42,7 +42,7 @@ public class NotUtf8
         var unknown = cluster.Terminal();
         Assert.Equal(1, await unknown.RunAsync("set", "a\uFFFD", "w"));
         Assert.Contains("\\ufffd at the prompt", unknown.Error.ToString(), StringComparison.Ordinal);
-        Assert.Equal(0, await cluster.Terminal("SET b\\ufffd v\n").RunAsync());
+        Assert.Equal(0, await cluster.Terminal("SET \"b\\ufffd\" v\n").RunAsync());
         Assert.Contains("b\uFFFD", cluster.Entries.Keys);
     }
 

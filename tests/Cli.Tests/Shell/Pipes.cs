@@ -27,7 +27,7 @@ public class Pipes
         cluster.Put("b", "2"u8.ToArray(), "text/plain");
         using var kv = Start(
             cluster, "(\"$0\" \"$1\" get a; \"$0\" \"$1\" get b --raw; \"$0\" \"$1\" get a) > out; cat out");
-        Assert.Equal("1\n21\n", await kv.StandardOutput.ReadToEndAsync());
+        Assert.Equal("121", await kv.StandardOutput.ReadToEndAsync());
     }
 
     [LinuxTheory]

@@ -133,7 +133,7 @@ public class MoreWords
             return Task.FromResult(false);
         };
         await cluster.RunAsync("set", "k", "v", "--ttl", "4.03");
-        await cluster.RunAsync("upd", "k", "v", "--ttl", "0.0001");
+        await cluster.RunAsync("upd", "k", "v", "--ttl", "0.0001", "--type", "text/plain");
         Assert.Equal(["4.03", "0.001"], cluster.A.Requests.Select(r => r.Ttl));
         Assert.Equal(
             "expires in 2.5 s, revision 3\n", (await cluster.RunAsync("touch", "k", "2.5")).Out.ToString());

@@ -14,7 +14,7 @@ public class OneShot
             "created, revision 1\n", (await cluster.RunAsync("set", "k", "grüße, world")).Out.ToString());
         Assert.Equal(
             "replaced, revision 2\n", (await cluster.RunAsync("SET", "k", "two words")).Out.ToString());
-        Assert.Equal("two words\n", (await cluster.RunAsync("get", "k")).Out.ToString());
+        Assert.Equal("two words", (await cluster.RunAsync("get", "k")).Out.ToString());
         Assert.Equal("text/plain; charset=utf-8", cluster.Entries["k"].Type);
     }
 
@@ -27,8 +27,10 @@ public class OneShot
         await cluster.RunAsync("set", "k", "@" + cluster.PathOf("in"));
         Assert.Equal("application/octet-stream", cluster.Entries["k"].Type);
         Assert.Equal(bytes, (await cluster.RunAsync("get", "k", "--raw")).Bytes);
-        Assert.Equal(
-            Convert.ToBase64String(bytes) + "\n", (await cluster.RunAsync("get", "k")).Out.ToString());
+        var screen = cluster.Terminal();
+        screen.IsTerminal = true;
+        Assert.Equal(0, await screen.RunAsync("get", "k"));
+        Assert.Equal(Convert.ToBase64String(bytes) + "\n", $"{screen.Out}");
     }
 
     [Fact]

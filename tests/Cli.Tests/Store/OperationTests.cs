@@ -17,6 +17,7 @@ public sealed class OperationTests
             await cluster.Store.ClearAsync(0, default);
             await given.ArrangeAsync(cluster.Store);
             var terminal = cluster.Terminal(isPrompt ? given.Spelling.Line + "\n" : "");
+            terminal.IsTerminal = !isPrompt; // a pipe would get a value's bytes instead of a line
             Assert.Equal(given.ExitCode, await terminal.RunAsync(isPrompt ? [] : given.Spelling.Command.Split(' ')));
             Assert.Contains(given.Output, $"{(given.ExitCode == 0 ? terminal.Out : terminal.Error)}");
             Assert.Equal(given.After, await OperationCase.ValueAsync(cluster.Store));

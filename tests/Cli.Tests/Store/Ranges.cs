@@ -14,7 +14,8 @@ public sealed class Ranges
     {
         await using var cluster = await ApiCluster.StartAsync();
         await cluster.RunAsync("mset", "q/1", "one", "q/2", "two", "q/3", "three", "r", "other");
-        Assert.Equal(lines.Replace(' ', '\n') + "\n", (await cluster.RunAsync(command.Split(' '))).Out.ToString());
+        var end = command.StartsWith("take", StringComparison.Ordinal) ? "" : "\n";
+        Assert.Equal(lines.Replace(' ', '\n') + end, (await cluster.RunAsync(command.Split(' '))).Out.ToString());
     }
 
     [Fact]

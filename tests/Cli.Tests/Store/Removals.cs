@@ -10,19 +10,19 @@ public class Removals
     private static readonly Value Binary = new(new byte[] { 0, 0xFF, 0x9B }, Value.Binary);
 
     [Theory]
-    [InlineData("take ", "Warning: The prefix is empty")]
-    [InlineData("take jobs/ --from ", "Warning: --from is empty")]
-    [InlineData("take jobs/ --json --to ", "{\"warning\":\"--to is empty")]
-    [InlineData("take *", null)]
-    [InlineData("take jobs/ --from jobs/1", null)]
-    public async Task An_empty_prefix_or_bound_works_with_a_warning(string line, string? warning)
+    [InlineData("take ", 1, "The prefix is empty")]
+    [InlineData("take jobs/ --from ", 1, "--from is empty"), InlineData("take jobs/ --to ", 1, "--to is empty")]
+    [InlineData("del --prefix j*/1 --yes", 2, "only a '*' at the end")]
+    [InlineData("take *", 0, ""), InlineData("take jobs/ --from jobs/1", 0, "")]
+    public async Task An_empty_prefix_or_bound_or_a_pattern_deletes_nothing_and_fails(
+        string line, int code, string said)
     {
         await using var cluster = await ApiCluster.StartAsync();
         await cluster.SetAsync("jobs/1", Value.FromText("job"));
-        var said = (await cluster.RunAsync(line.Split(' '))).Error.ToString();
-        if (warning is null) Assert.Empty(said);
-        else Assert.StartsWith(warning, said, StringComparison.Ordinal);
-        Assert.Empty(await cluster.ListAsync());
+        var terminal = cluster.Terminal();
+        Assert.Equal(code, await terminal.RunAsync(line.Split(' ')));
+        Assert.Contains(said, $"{terminal.Error}");
+        Assert.Equal(code == 0 ? 0 : 1, cluster.Entries.Count);
     }
 
     [LinuxTheory, Tier(2)]
@@ -90,7 +90,7 @@ public class Removals
         };
         var stopped = terminal.Terminal with { Time = new StoppedTimers() };
         Assert.Equal(0, await App.RunAsync([command, argument], stopped));
-        Assert.EndsWith("job\n", terminal.Out.ToString(), StringComparison.Ordinal);
+        Assert.EndsWith("job", terminal.Out.ToString(), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -103,6 +103,7 @@ public class Removals
         await using var cluster = await ApiCluster.StartAsync();
         await cluster.SetAsync("jobs/1", Binary);
         var terminal = cluster.Terminal(input);
+        terminal.IsTerminal = input == "";
         Assert.Equal(0, await terminal.RunAsync(line.Split(' ', StringSplitOptions.RemoveEmptyEntries)));
         Assert.Equal($"(3 bytes of {Value.Binary} as base64; {advice})\n", terminal.Error.ToString());
     }

@@ -74,6 +74,7 @@ public sealed class Reverts
     [InlineData("history keep a/ --count 1001", "from 1 to 1,000")]
     [InlineData("history keep a/ --count 1 --age 30", "unit")]
     [InlineData("history keep  --count 1", "write '*'")]
+    [InlineData("history keep a/*/b --count 1", "Only a '*' at the end")]
     [InlineData("history end a/", "--yes")]
     [InlineData("history purge --prefix a/", "--yes")]
     [InlineData("history k purge --prefix a/ --yes", "wrong place")]

@@ -24,7 +24,7 @@ public class StoredJson
         cluster.Put("k", Encoding.UTF8.GetBytes(json), Value.Json);
         string[][] commands =
         [
-            ["get", "k"], ["get", "k", "--json"], ["mget", "k"], ["mget", "k", "--json"],
+            ["get", "k", "--json"], ["mget", "k"], ["mget", "k", "--json"],
             ["watch", "--snapshot", "--count", "1"], ["watch", "--snapshot", "--count", "1", "--json"],
         ];
         foreach (var command in commands)
@@ -33,6 +33,7 @@ public class StoredJson
             Assert.Contains(json, shown, StringComparison.Ordinal);
             Assert.Equal(1, shown.Count(c => c == '\n'));
         }
+        Assert.Equal(json, $"{(await cluster.RunAsync("get", "k")).Out}");
         var prompt = cluster.Terminal("GET k\nMGET k\n");
         Assert.Equal(0, await prompt.RunAsync());
         Assert.Equal($"{json}\nk = {json}\n", prompt.Out.ToString());
@@ -46,7 +47,8 @@ public class StoredJson
         await using var from = await ApiCluster.StartAsync();
         from.Put("k", Encoding.UTF8.GetBytes(json), Value.Json);
         var exported = Encoding.UTF8.GetString((await from.RunAsync("export")).Bytes);
-        Assert.Equal($"{{\"key\":\"k\",\"value\":{json}}}\n", exported);
+        var type = json[0] == '"' ? ",\"contentType\":\"application/json\"" : "";
+        Assert.Equal($"{{\"key\":\"k\",\"value\":{json}{type}}}\n", exported);
         await using var to = await ApiCluster.StartAsync();
         Assert.Equal(0, await to.Terminal(exported).RunAsync("import", "-"));
         Assert.Equal(json, Encoding.UTF8.GetString(to.Entries["k"].Bytes));
@@ -89,6 +91,6 @@ public class StoredJson
             var value = JsonDocument.Parse(line).RootElement.GetProperty("value");
             Assert.Equal("{ \"a\": 1}", value.GetRawText());
         }
-        Assert.Equal("{\n\"a\":\n1}\n", (await cluster.RunAsync("get", "k")).Out.ToString());
+        Assert.Equal("{\n\"a\":\n1}", (await cluster.RunAsync("get", "k")).Out.ToString());
     }
 }

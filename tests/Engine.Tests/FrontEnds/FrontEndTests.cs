@@ -108,10 +108,10 @@ public sealed class FrontEndTests(FrontEndNode node)
 
     /// <summary>The replica deletes the key within half a second, so one attempt may come too late to see it.</summary>
     [Theory, MemberData(nameof(FrontEnds))]
-    public async Task Only_the_Redis_port_hides_it_from_a_delete_and_an_update(string name)
+    public async Task Only_the_Redis_port_and_kv_upd_hide_it_from_a_delete_or_an_update(string name)
     {
         foreach (var operation in new BatchOperation[] { new Delete("k"), new Set("k", Text, IfExists) })
-            if (name == "Redis")
+            if (name == "Redis" || (name == "kv" && operation is Set)) // 'kv upd' reads the key first
                 for (var i = 0; i < 5; i++)
                     Assert.Equal((FrontEnd.Unmet, null), await RunAsync(name, operation, Text, isOverdue: true));
             else

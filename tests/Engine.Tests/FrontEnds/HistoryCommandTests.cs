@@ -93,6 +93,21 @@ public sealed class HistoryCommandTests(FrontEndNode node) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_prefix_revert_fails_if_deleted_keys_may_have_left_no_history()
+    {
+        await OkAsync("history keep r/kept/ --count 3");
+        await OkAsync("mset r/kept/a old r/b old");
+        var last = DateTimeOffset.UtcNow.AddMilliseconds(20);
+        await Poll.UntilAsync("the clock moves on", () => DateTimeOffset.UtcNow > last);
+        await OkAsync("set r/kept/a new");
+        await OkAsync("del r/b");
+        var time = (await HistoryAsync("r/kept/a"))[0].GetProperty("time").GetString();
+        foreach (var options in new[] { "r/ --dry-run", "r/", "r/b" })
+            await FailsAsync($"revert --before {time} --prefix {options}", 3, "may have been missed");
+        Assert.Equal("old", await OkAsync("get r/kept/a"));
+    }
+
+    [Fact]
     public async Task A_revert_neither_takes_a_lock_away_nor_gives_it_back()
     {
         const string Own = "--application locking", Holder = "locks/job/holder";
@@ -181,13 +196,14 @@ public sealed class HistoryCommandTests(FrontEndNode node) : IAsyncLifetime
 
     [Theory]
     [InlineData("s1/ --count 3"), InlineData("s2/ --count 9 --age 90d"), InlineData("s3/longer/ --count 3")]
-    public async Task A_keep_that_shortens_a_history_asks_in_a_terminal_and_otherwise_warns(string shorter)
+    public async Task A_keep_that_shortens_a_history_asks_in_a_terminal_and_otherwise_needs_yes(string shorter)
     {
         Assert.Empty((await RunAsync($"history keep {shorter[..3]} --count 4")).Error);
         var (command, before) = ($"history keep {shorter}", await OkAsync("history policies"));
         Assert.Equal(1, (await ((CommandFrontEnd)node.Open("kv")).RunAsync(command.Split(' '), typed: "n\n")).Code);
+        await FailsAsync(command, 1, "confirm it with --yes");
         Assert.Equal(before, await OkAsync("history policies"));
-        await FailsAsync(command, 0, "This shortens the history");
+        await OkAsync($"{command} --yes");
         Assert.Empty((await RunAsync(command)).Error);
     }
 

@@ -23,10 +23,11 @@ internal sealed class Maintenance(TroubledCluster cluster, IKeyValueClient copy,
 
     private Func<Task>[] Steps =>
     [
-        () => KvAsync($"export {Lines} --prefix {SequenceKeys.HeadOf(Shop.Jobs)}"),
+        () => KvAsync($"export {Lines} --force --prefix {SequenceKeys.HeadOf(Shop.Jobs)}"),
         BackUpAsync,
         () => KvAsync($"restore {Backup} --application {Shop.Bank}", KeysExist),
-        () => KvAsync($"import {Lines}"), // by now the head is outdated
+        // By now the head is outdated. An export before the first push is empty, which an import refuses.
+        () => new FileInfo(Lines).Length == 0 ? Task.CompletedTask : KvAsync($"import {Lines}"),
         RestoreCopyAsync,
     ];
 

@@ -26,7 +26,8 @@ public sealed class SnapshotTests(BareCluster shared, ITestOutputHelper output) 
 
         (await cluster.A.Client.ClearAsync()).MustBe(204);
         await KvAsync(cluster, $"restore {File}");
-        var lines = (await KvAsync(cluster, "export")).Output.Split('\n').Select(line => JsonElement.Parse(line));
+        var lines = (await KvAsync(cluster, "export --prefix *")).Output.Split('\n')
+            .Select(line => JsonElement.Parse(line));
         DependentWriters.AssertOneInstant(
             lines.ToDictionary(line => $"{line.GetProperty("key")}", line => $"{line.GetProperty("value")}"), before);
     }
