@@ -1,3 +1,4 @@
+using System.Text.Json;
 using OrleansKv.Client;
 using OrleansKv.Cluster.Tests.Support;
 
@@ -51,7 +52,8 @@ public sealed class TypedCallTests(SiloCluster cluster) : SiloTest(cluster)
             await store.SetAsync(key, "bad");
 
             var history = await store.GetHistoryAsync<string>(key);
-            Assert.Equal(["bad", "bad", "good", null, null], history.Revisions.Select(kept => kept.Value));
+            Assert.Equal(["bad", "bad", "good", null], history.Revisions.SkipLast(1).Select(kept => kept.Value));
+            Assert.Throws<JsonException>(() => history.Find(text)!.Value);
             Assert.Equal(text, history.Revisions.Single(kept => kept.Error is not null).Revision);
 
             Assert.Equal(good, (await store.RevertAsync(key)).Revision);
