@@ -19,8 +19,6 @@ internal sealed record NodeChangeRequest(NodeId[] Add, NodeId[] Remove, NodeId? 
         {
             ([], [], [var node], false) => new NodeChangeRequest([], [], node),
             ([], [], [], false) => Problems.BadRequest(Usage),
-            // Ignoring a misspelled parameter would apply only half of the intended change.
-            _ when !query.HasOnly("add", "remove", "cancel") => Problems.BadRequest(Usage),
             ([], [], [], true) => new NodeChangeRequest([], []),
             (var added, var removed, [], false) when added.Intersect(removed).Any() => Problems.BadRequest(
                 "A node cannot be both added and removed: for a new disk, use ?replace."),

@@ -146,7 +146,7 @@ internal sealed class NodeEndpoint(IClusterView view, IClusterControl control, S
     {
         const string Usage =
             "POST /_/backup?keys=N reports a backup of N keys as complete. To make a backup, run 'kv backup'.";
-        if (!request.Query.HasOnly("keys") || !long.TryParse(
+        if (!long.TryParse(
             request.Query.Find("keys").Value, NumberStyles.None, CultureInfo.InvariantCulture, out var keys))
             return Problems.BadRequest(Usage);
         if (await RequestBody.UnwantedAsync(request.Context, Usage) is { } unwanted) return unwanted;

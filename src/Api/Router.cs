@@ -24,7 +24,7 @@ internal sealed class Router(Routes routes, AllowedHosts hosts, Gate gate, Store
             var problem = admitted.Problem;
             if (admitted.Value is { } request)
                 using (request.Caller.Reservation)
-                    problem = await request.Route.Handler(request);
+                    problem = await UnusedInput.ProblemOfAsync(request) ?? await request.Route.Handler(request);
             if (problem?.Name == "overloaded") engine.Admission.CountRefused();
             if (problem is not null) await problem.WriteAsync(context);
             // Without a body, nothing else shows a client that a node answered, and not a proxy.
@@ -46,8 +46,6 @@ internal sealed class Router(Routes routes, AllowedHosts hosts, Gate gate, Store
         if (target.Problem is { } noTarget) return ProblemOfOrigin(context.Request) ?? noTarget;
         var (application, path, query) = target.Value;
         var route = routes.Find(context.Request.Method, path, query, application is not null);
-        if (IgnoredParameters.Of(route, context.Request.Method, query) is { } ignored)
-            context.Response.Headers[IgnoredParameters.Header] = ignored;
         if (route is { Keys: KeysIn.PrefixParameter, TakesPattern: false } && query.Find("prefix").Value is [.., '*'])
             context.Response.Headers["Prefix-Warning"] = "The final * is part of the prefix, and is not a wildcard.";
         if (ProblemOfOrigin(context.Request) is { } foreign) return foreign;
@@ -150,9 +148,7 @@ internal sealed class Router(Routes routes, AllowedHosts hosts, Gate gate, Store
             context.Abort();
             return default;
         }
-        var ignored = context.Response.Headers[IgnoredParameters.Header];
         context.Response.Clear();
-        context.Response.Headers[IgnoredParameters.Header] = ignored;
         var problem = error switch
         {
             BadHttpRequestException broken => Problems.Broken(broken),

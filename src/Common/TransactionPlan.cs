@@ -156,9 +156,4 @@ public readonly record struct KeyUpdate(int Index, Value? Value, UnixTime Expiry
 
     /// <summary>The number or value that this key stores for retries, in the form of a single-key change.</summary>
     public WriteResult.Committed? Result { get; init; }
-
-    /// <summary>
-    /// Whether a getdel or a queue take has removed the value, in which case the key drops its history (rule R135).
-    /// </summary>
-    public bool IsTaken { get; init; }
 }

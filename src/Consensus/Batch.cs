@@ -282,17 +282,14 @@ public sealed class Batch
         // Without other proof, applying the retry could apply the change twice (rules R60 and R108).
         if (attempt.MayBeDroppedBy(Entry) && !IsRuledOut(attempt)) return (Forgotten, null);
 
-        // No attempt was applied. Only now may the condition be checked: an earlier attempt could have made it fail. If
-        // the value has expired, the result says so, because the caller sees only the batch's final entry, which may no
-        // longer hold that value (rule R25).
-        if (!change.Condition.Holds(Entry))
-            return (
-                new WriteResult.ConditionFailed(Entry.RevisionOfValue) { IsOverdue = attempt.FindsOverdue(Entry) },
-                null);
-
-        // Building on an expired value would bring it back. The caller deletes it and proposes again (rule R19).
-        if (attempt.BuildsOnOverdueValue(Entry))
+        // An expired value is absent, and its expiry needs a revision of its own, or watchers would miss it. The caller
+        // deletes the value and proposes again (rule R19). The result must say so, because the caller sees only the
+        // batch's final entry, which may no longer hold that value (rule R25).
+        if (attempt.FindsOverdue(Entry))
             return (new WriteResult.ConditionFailed(Entry.Revision) { IsOverdue = true }, null);
+
+        // No attempt was applied. Only now may the condition be checked: an earlier attempt could have made it fail.
+        if (!change.Condition.Holds(Entry)) return (new WriteResult.ConditionFailed(Entry.RevisionOfValue), null);
         var update = ChangeRules.Apply(change, Entry);
         return update.Refusal is { } refusal ? (refusal, null) : Write(attempt, update);
     }

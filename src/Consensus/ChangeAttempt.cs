@@ -1,7 +1,7 @@
 namespace OrleansKv.Consensus;
 
 /// <summary>One attempt at a client's change or transaction, with what the proposing node knows about it.</summary>
-public sealed record ChangeAttempt(Change Change) : WriteCommand(new(Change.SentBy), Change.HistoryLoss)
+public sealed record ChangeAttempt(Change Change) : WriteCommand(new(Change.SentBy), HistoryCut.None)
 {
     /// <summary>
     /// Limits the ballots under which this attempt may be applied; null: no limit. It comes from the

@@ -7,12 +7,6 @@ public static class ChangeRules
     public static bool Holds(this Condition condition, Entry entry) => condition.HoldsFor(entry.Value, entry.Revision);
 
     /// <summary>
-    /// Whether the change depends on a current value that has expired. That value must be deleted first (rule R19).
-    /// </summary>
-    public static bool BuildsOnOverdueValue(this ChangeAttempt attempt, Entry entry) =>
-        attempt.Change.BuildsOnValue && attempt.FindsOverdue(entry);
-
-    /// <summary>
     /// Whether the value had expired when the change was proposed. False if the attempt carries no proposal time.
     /// </summary>
     internal static bool FindsOverdue(this ChangeAttempt attempt, Entry entry) =>
@@ -70,7 +64,8 @@ public static class ChangeRules
         return new(new Value(joined, type), KeptExpiry(change, entry), length);
     }
 
-    private static bool IsJson(string type) => type.Split(';')[0].Trim() is var bare
+    /// <summary>Whether a media type is JSON, or is based on it.</summary>
+    public static bool IsJson(string type) => type.Split(';')[0].Trim() is var bare
         && (ValueJson.IsJson(bare) || bare.EndsWith("+json", StringComparison.OrdinalIgnoreCase));
 
     /// <summary>

@@ -25,7 +25,7 @@ public sealed record LockedWrite(Value? Value, long ExpiresAt, AppliedChange Cha
     internal IReadOnlyList<WrittenValue> ValuesBefore { get; init; } = [];
 
     /// <summary>
-    /// Whether the write takes the value, as a get-and-delete does, and so drops the history (rule R135).
+    /// Whether the write drops the history. Only stored writes of 1.0 and earlier do, for a getdel or a take.
     /// </summary>
     internal bool IsTaken { get; init; }
 

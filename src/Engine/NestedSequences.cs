@@ -1,7 +1,7 @@
 namespace OrleansKv.Engine;
 
 /// <summary>
-/// Filters the next key that a queue worker gets. A worker on the sequence "q1" must not get entries of a sequence with
+/// Filters the next key that a queue worker gets. A worker on the queue "q1" must not get entries of a sequence with
 /// a longer prefix, such as "q10", whose keys sort among its own. No worker may get a sequence's head, the key that
 /// stores its last position: if that were consumed, positions would be issued again.
 /// </summary>
@@ -12,7 +12,7 @@ internal sealed class NestedSequences(
     /// <summary>The size of the search's first page. It is small, because the wanted key is usually near.</summary>
     private const int FirstPage = 16;
 
-    private (string? Prefix, bool IsSequence) _last;
+    private (string? Prefix, bool IsOther) _last;
 
     /// <summary>Skips the entries of other sequences when a worker asks for its next key.</summary>
     /// <param name="offered">The store's result for <see cref="ListMode.Next"/>.</param>
@@ -22,9 +22,7 @@ internal sealed class NestedSequences(
         if (offered.Keys is [var head] && SequenceKeys.PrefixOfHead(head.Key.Text) is not null
             && SequenceKeys.PrefixOfHead(query.Prefix) is null)
             return await SkipHeadsAsync();
-        if (query.Prefix == "" || offered.Keys is not [var first] || await OtherOfAsync(first) is null
-            || !await isSequence(query.Prefix))
-            return offered;
+        if (offered.Keys is not [var first] || await OtherOfAsync(first) is null) return offered;
         for (var rest = query with { Mode = ListMode.Keys, Limit = FirstPage }; ;)
         {
             var (page, other) = (await list(rest), (string?)null);
@@ -59,9 +57,18 @@ internal sealed class NestedSequences(
     /// <returns>The prefix of the longer sequence that this entry belongs to; null if there is none.</returns>
     private async ValueTask<string?> OtherOfAsync(ListedKey listed)
     {
-        if (SequenceKeys.PrefixOfEntry(listed.Key.Text) is not { } prefix || prefix.Length <= query.Prefix.Length)
+        if (query.Prefix == "" || SequenceKeys.PrefixOfEntry(listed.Key.Text) is not { } prefix
+            || prefix.Length <= query.Prefix.Length)
             return null;
-        if (_last.Prefix != prefix) _last = (prefix, await isSequence(prefix));
-        return _last.IsSequence ? prefix : null;
+        if (_last.Prefix != prefix) _last = (prefix, await isSequence(prefix) && !await IsAskedForAsync(prefix));
+        return _last.IsOther ? prefix : null;
     }
+
+    /// <summary>
+    /// Whether the query names the folder of a sequence, as "jobs/" does for "jobs/urgent/" and "jobs" for "jobs/". A
+    /// prefix that is itself a sequence means only that sequence.
+    /// </summary>
+    private async ValueTask<bool> IsAskedForAsync(string sequence) =>
+        (query.Prefix[^1] is '/' or ':' || sequence.AsSpan(query.Prefix.Length) is "/" or ":")
+        && !await isSequence(query.Prefix);
 }

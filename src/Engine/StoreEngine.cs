@@ -89,9 +89,7 @@ public sealed class StoreEngine(
                 : new(refusal);
         if (change.Id == default) change = change with { Id = ids.Next() };
         if (caller.Rules.HasNodeLimits && change.Operation.Grows) change = change.LimitedTo(Options.MaxValueBytes);
-        return caller.Rules.HidesOverdue && change is { Kind: ChangeKind.Write, Condition.Kind: ConditionKind.Exists }
-            ? ExpireAndApplyAsync(caller, key, change, cancellation)
-            : ApplyAsync(caller, key, change, cancellation);
+        return ApplyAsync(caller, key, change, cancellation);
     }
 
     /// <inheritdoc cref="INodeStore.Grace"/>
@@ -345,19 +343,6 @@ public sealed class StoreEngine(
         KeyOf(caller with { Rules = FrontEndRules.Default }, SequenceKeys.HeadOf(prefix), mustExist: false) is
         { Refusal: null, Value: var head }
         && await store.GetAsync(Stored(caller, head), Consistency.Linearizable, cancellation) is not ReadResult.Absent;
-
-    /// <summary>
-    /// Reads the key before applying the change. The read deletes an expired value, which would otherwise still satisfy
-    /// the condition that the key exists.
-    /// </summary>
-    private async ValueTask<Result<WriteResult>> ExpireAndApplyAsync(
-        Caller caller, Key key, Change change, CancellationToken cancellation) =>
-        await store.GetAsync(Stored(caller, key), Consistency.Linearizable, cancellation) switch
-        {
-            ReadResult.Absent => new WriteResult.ConditionFailed(null),
-            ReadResult.Unavailable(var reason) => new WriteResult.NotApplied(reason),
-            _ => await ApplyAsync(caller, key, change, cancellation),
-        };
 
     /// <summary>
     /// Sends a validated change to the store. If it is subject to admission control, its latency is measured to adapt

@@ -35,7 +35,6 @@ internal sealed class NodeView(
             {
                 Silo = Name(runner.State),
                 RefusedRedisCommands = refused?.Counts,
-                SplitRedisCommands = refused?.Splits,
                 FileProblem = file?.Problem,
             };
         }

@@ -44,7 +44,6 @@ internal static class RedisPort
         {
             Address = new(name.Trim('[', ']'), redis.Port),
             OrdersByKey = settings.RedisOrdersByKey,
-            RefusesOversize = settings.RedisRefusesOversize,
         };
         var refused = new RefusedCommands(setup.Logs);
         http.Builder.Services.AddRedis(hosting, host.Messages, refused);

@@ -100,7 +100,7 @@ public sealed class BatchTests : ApiTest
     [InlineData("""{"op":"put","key":"k","value":"","contentType":7}""", "\"contentType\" must be a string.")]
     [InlineData("""{"op":"put","key":"k","value":"","encoding":7}""", "\"encoding\" must be a string.")]
     [InlineData("""{"op":"put","key":"k","value":1,"contentType":"a/b"}""", "\"value\" must be a string.")]
-    [InlineData("""{"op":"put","key":"k","value":"","encoding":"base64"}""", "A JSON value has no \"encoding\"")]
+    [InlineData("""{"op":"put","key":"k","value":"","encoding":"base64"}""", "needs a \"contentType\"")]
     [InlineData("""{"op":"increment","key":"k","by":1.5}""", "\"by\" must be a 64-bit integer.")]
     [InlineData("""{"op":"touch","key":"k"}""", """A touch needs a "ttl": a number of seconds, or null for never.""")]
     public async Task A_bad_operation_gets_an_error_at_its_position_and_does_not_affect_the_others(

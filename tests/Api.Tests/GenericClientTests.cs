@@ -59,9 +59,16 @@ public sealed class GenericClientTests : ApiTest
                 && call.Target.Contains("prefix=") == call.Target.Contains("all=true"))
                 ends = [400];
             if (call.Target.EndsWith("finished=true", StringComparison.Ordinal)) ends = [409]; // it was just abandoned
+            if (HasUnusedParameter(call.Target)) ends = [400];
             Assert.True(ends.Contains(answer.Status), $"{call}: {answer.Status} {answer.Text}");
             count++;
         }
         Assert.True(count > 90, $"{count}");
     }
+
+    /// <summary>OpenAPI cannot say that one parameter depends on the value of another.</summary>
+    private static bool HasUnusedParameter(string target) =>
+        (target.Contains("&by=") && !target.Contains("op=increment"))
+        || (target.Contains("ttl=") && target.Contains("op=getdel"))
+        || (target.Contains("floor=true") && target.Contains('&'));
 }

@@ -84,10 +84,9 @@ public sealed class GetTests : ApiTest
     [InlineData("?raw", true)]
     [InlineData("?raw=true", true)]
     [InlineData("?raw=True", true)]
-    [InlineData("?x=1&raw=", true)]
+    [InlineData("?_=1&raw=", true)]
     [InlineData("?%72aw", true)]
     [InlineData("?raw=false", false)]
-    [InlineData("?Raw", false)]
     [InlineData("?", false)]
     public async Task The_query_may_ask_for_the_bytes(string query, bool isRaw)
     {

@@ -18,7 +18,7 @@ public sealed class NodeTests : ApiTest
             + "'process':null,'scrub':null,'fill':null,'verification':null,'mode':'orleans','problemCode':null,"
             + "'dataId':null,'certificateExpires':null,'expiringAuthority':null,"
             + "'featureLevel':null,'disk':null,'applicationKeys':null,"
-            + "'refusedRedisCommands':null,'splitRedisCommands':null,'owners':null,"
+            + "'refusedRedisCommands':null,'owners':null,"
             + "'voters':null,'change':null,'stuckLock':null,'timeStep':null,'removed':false,"
             + "'votersConfirmed':null,'fileProblem':null,"
             + "'backup':null,'busyKeys':[]}",

@@ -50,6 +50,10 @@ public sealed class OpenApiTests : ApiTest
         await broken.SendAsync("POST", "/_/verify");
         await broken.SendAsync("GET", "/_/health/ready");
 
+        foreach (var path in "restores cluster apps tokens metrics health/live health/ready openapi.json".Split(' '))
+            await GetAsync($"/_/{path}?other");
+        await GetAsync("/?other");
+
         Assert.Empty(Contract.Documented.Except(Contract.Seen.Keys));
     }
 
@@ -85,7 +89,8 @@ public sealed class OpenApiTests : ApiTest
     [Theory]
     [InlineData("get", "raw", "consistency", "rev", "Accept", "If-Match", "If-None-Match")]
     [InlineData("head", "raw", "consistency", "rev", "Accept", "If-Match", "If-None-Match")]
-    [InlineData("put", "ttl", "If-Match", "If-None-Match", "Idempotency-Key", "Idempotency-Age", "Idempotency-Receipt")]
+    [InlineData(
+        "put", "ttl", "raw", "If-Match", "If-None-Match", "Idempotency-Key", "Idempotency-Age", "Idempotency-Receipt")]
     [InlineData("delete", "If-Match", "Idempotency-Key", "Idempotency-Age", "Idempotency-Receipt")]
     [InlineData(
         "post", "op", "by", "ttl", "If-Match", "If-None-Match", "Idempotency-Key", "Idempotency-Age",
@@ -226,11 +231,11 @@ public sealed class OpenApiTests : ApiTest
         await RevokeAsync("", ("Origin", "null"));
         foreach (var method in new[] { "GET", "POST", "DELETE" })
         {
-            const string target = "/_/tokens?name=web";
+            var target = method == "DELETE" ? "/_/tokens?name=web" : "/_/tokens";
             var content = method == "POST" ? Json(body) : null;
             await Node.SendAsync(method, target, content); // without tokens
             (settings.IsDown, settings.Failure) = (false, null);
-            await node.SendAsync("GET", target, null, token); // so that the token is known
+            await node.SendAsync("GET", "/_/tokens", null, token); // so that the token is known
             settings.IsDown = true;
             await node.SendAsync(method, target, method == "POST" ? Json(body) : null, token);
             settings.Failure = new InvalidOperationException();

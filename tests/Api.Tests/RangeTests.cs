@@ -37,9 +37,9 @@ public sealed class RangeTests : ApiTest
     [InlineData("GET", "/_/keys?reverse=backward", "true or false")]
     [InlineData("GET", "/_/keys?count&limit=5", "A count has no keys")]
     [InlineData("GET", "/_/keys?next&limit=5", "one key")]
-    [InlineData("GET", "/_/backup?count", "neither")]
+    [InlineData("GET", "/_/backup?count", "'count'")]
     [InlineData("POST", "/_/take", "Name the queue")]
-    [InlineData("POST", "/_/take?prefix=q/&limit=5", "no parameters other than")]
+    [InlineData("POST", "/_/take?prefix=q/&limit=5", "'limit'")]
     public async Task A_query_that_contradicts_itself_is_refused(string method, string target, string advice)
     {
         await FillAsync();

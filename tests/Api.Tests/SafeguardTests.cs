@@ -2,8 +2,8 @@ using OrleansKv.Api.Tests.Support;
 
 namespace OrleansKv.Api.Tests;
 
-/// <summary>What guards a change is honored or refused, and never dropped.</summary>
-/// <remarks>docs/http.md, Conditions.</remarks>
+/// <summary>Every parameter, header and body is honored or refused, and never dropped.</summary>
+/// <remarks>docs/http.md, Conditions; Queries, numbers and bodies.</remarks>
 public sealed class SafeguardTests : ApiTest
 {
     [Theory]
@@ -59,6 +59,21 @@ public sealed class SafeguardTests : ApiTest
     [InlineData("POST", "/k?op=increment&EX=5", "EX")]
     [InlineData("POST", "/_/push?prefix=q/&ttl-seconds=5", "ttl-seconds")]
     [InlineData("POST", "/_/batch?expires_in=5", "expires_in")]
+    [InlineData("DELETE", "/k?dryRun=true", "dryRun")]
+    [InlineData("DELETE", "/k?TTL=5", "TTL")]
+    [InlineData("PUT", "/k?by=1", "by")]
+    [InlineData("GET", "/k?Raw", "Raw")]
+    [InlineData("PUT", "/k?name=x", "name")]
+    [InlineData("GET", "/k?ifMatch=7", "ifMatch")]
+    [InlineData("POST", "/k?op=touch&ttl=5&by=2", "by")]
+    [InlineData("POST", "/_/push?prefix=q/&delay=60", "delay")]
+    [InlineData("GET", "/_/keys?offset=1", "offset")]
+    [InlineData("GET", "/_/keys?startAfter=page/a", "startAfter")]
+    [InlineData("GET", "/_/apps/shop/_/keys?Prefix=a", "Prefix")]
+    [InlineData("GET", "/_/watch?from=page/b", "from")]
+    [InlineData("GET", "/_/backup?floor&prefix=a", "prefix")]
+    [InlineData("POST", "/_/take?prefix=", "prefix")]
+    [InlineData("POST", "/_/take?prefix=k&to=", "to")]
     public async Task One_that_would_be_ignored_is_refused_by_its_name(string method, string target, string name)
     {
         await PutAsync("/k", "1");
@@ -72,13 +87,11 @@ public sealed class SafeguardTests : ApiTest
     [InlineData("PUT", "/k?ifMatch=value:1", 200)]
     [InlineData("PUT", "/new?ifNoneMatch=*", 201)]
     [InlineData("DELETE", "/k?ifMatch=1", 204)]
-    [InlineData("PUT", "/k?_=1699&cache=no&casual&dc=eu&flags=4&ttls=1&by=me", 200)]
-    [InlineData("GET", "/k?rev=0&recursive=false", 200)]
-    [InlineData("DELETE", "/k?TTL=5", 204)]
-    [InlineData("GET", "/k?cas=7&TTL=5&ifMatch=7", 200)]
-    [InlineData("PUT", "/k?nx=false&overwrite=true&expiry=0&export", 200)]
-    [InlineData("DELETE", "/k?expiresAt=1&ex=5", 204)]
-    public async Task A_condition_that_holds_and_any_other_parameter_are_harmless(
+    [InlineData("PUT", "/k?_=1699&&", 200)]
+    [InlineData("GET", "/_/folder?_=1699", 200)]
+    [InlineData("GET", "/k?rev=0", 200)]
+    [InlineData("GET", "/_/ui?application=shop&utm_source=mail", 200)]
+    public async Task A_condition_that_holds_and_a_cache_buster_are_harmless(
         string method, string target, int status)
     {
         await PutAsync("/k", "1");
@@ -130,26 +143,45 @@ public sealed class SafeguardTests : ApiTest
     }
 
     [Fact]
-    public async Task An_answer_names_the_parameters_that_had_no_effect()
+    public async Task A_refusal_names_the_parameters_that_the_request_takes() => Assert.Matches(
+        "'amount'.* by,", (await SendAsync("POST", "/n?op=increment&amount=5")).IsProblem(400, "bad-request"));
+
+    [Theory]
+    [InlineData("DELETE", "/k", "Ttl", "5")]
+    [InlineData("GET", "/k", "Ttl", "5")]
+    [InlineData("POST", "/_/batch", "Ttl", "5")]
+    [InlineData("DELETE", "/k", "If-Unmodified-Since", "Thu, 01 Jan 2015 00:00:00 GMT")]
+    [InlineData("PUT", "/k", "Expires-At", "2100-01-01T00:00:00Z")]
+    [InlineData("GET", "/_/keys", "If-Match", "\"7\"")]
+    [InlineData("PUT", "/_/history/policies?prefix=a&count=1", "If-None-Match", "*")]
+    public async Task A_header_without_effect_is_refused(string method, string target, string name, string value)
     {
-        (string Method, string Target, string? Ignored)[] requests =
-        [
-            ("PUT", "/k?TTL=5&ifNoneMatch=*&idempotencyKey=a", null),
-            ("PUT", "/k?keep=5&by=1&name=x&keep=6", "keep, by, name"),
-            ("PUT", "/k?ttl=soon&raw", "raw"),
-            ("GET", "/k?version=1&raw&ttl=5", "version, ttl"),
-            ("GET", "/absent?a%0D%0A%2C%C3%A9=1&&=", "a%0D%0A%2C%C3%A9"),
-            ("GET", "/k?a&" + new string('b', 2000), "a, ..."),
-            ("GET", "/_/apps/shop/_/keys?Prefix=a", "Prefix"),
-            ("POST", "/k?op=touch&ttl=5&by=2", "by"),
-            ("DELETE", "/k?ttl=5", "ttl"),
-        ];
-        foreach (var (method, target, ignored) in requests)
-            Assert.Equal(ignored, (await SendAsync(method, target)).Header("Ignored-Parameters"));
+        await PutAsync("/k", "1");
+        var answer = await Node.SendAsync(method, target, null, (name, value));
+        Assert.Contains(name, answer.IsProblem(400, "bad-request"));
+        Assert.Equal("\"1\"", (await GetAsync("/k")).ETag);
+    }
+
+    [Theory, InlineData("DELETE", "/k"), InlineData("GET", "/_/keys")]
+    public async Task A_body_without_effect_is_refused(string method, string target)
+    {
+        await PutAsync("/k", "1");
+        (await Node.SendAsync(method, target, Json("""{"ifMatch": 7}"""))).IsProblem(400, "bad-request");
+        (await GetAsync("/k")).Is(200);
+    }
+
+    [Theory]
+    [InlineData("ifMatch=value:eve", "value differs"), InlineData("ifMatch=atLeast:5", "below the bound")]
+    [InlineData("ifMatch=atMost:0", "above the bound"), InlineData("ifNoneMatch=*", "already exists")]
+    [InlineData("ifMatch=7", "at revision 1")]
+    public async Task A_failed_condition_says_what_differs(string condition, string reason)
+    {
+        await PutAsync("/k", "1");
+        Assert.Contains(reason, (await PutAsync($"/k?{condition}", "2")).IsProblem(412, "condition-failed"));
     }
 
     [Fact]
-    public async Task Every_operation_reads_its_documented_parameters_and_names_or_refuses_another()
+    public async Task Every_operation_reads_its_documented_parameters_and_refuses_another()
     {
         var document = (await GetAsync("/_/openapi.json")).Json;
         foreach (var words in Contract.Operations.Select(operation => operation.Split(' ')))
@@ -159,10 +191,11 @@ public sealed class SafeguardTests : ApiTest
             var names = (operation.TryGetProperty("parameters", out var all) ? all.EnumerateArray().ToArray() : [])
                 .Select(parameter => Schema.Resolve(document, parameter))
                 .Where(parameter => $"{parameter.GetProperty("in")}" == "query")
-                .Select(parameter => $"&{parameter.GetProperty("name")}=1");
-            var answer = await SendAsync(words[0], $"{words[1].Replace("{key}", "k")}?other{string.Concat(names)}");
-            var ignored = answer.Header("Ignored-Parameters");
-            Assert.True(ignored == "other" || (ignored, answer.Status) is (null, 400), $"{words[1]}: {ignored}");
+                .Select(parameter => $"{parameter.GetProperty("name")}")
+                .Select(name => name == "op" ? "op=increment&" : $"{name}=1&");
+            if (words[1] is "/_/ui" or "/_/docs" || words[0] == "HEAD") continue;
+            var answer = await SendAsync(words[0], $"{words[1].Replace("{key}", "k")}?{string.Concat(names)}other");
+            Assert.Contains("'other'", answer.IsProblem(400, "bad-request"));
         }
     }
 

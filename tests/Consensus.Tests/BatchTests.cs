@@ -140,6 +140,24 @@ public sealed class BatchTests
         Assert.Equal(isOverdue, Assert.IsType<WriteResult.ConditionFailed>(batch.Items[0].Result).MetOverdue());
     }
 
+    /// <remarks>Rule R19.</remarks>
+    [Theory]
+    [InlineData(99, false), InlineData(100, true)]
+    public void No_change_is_applied_to_an_overdue_value(long now, bool isOverdue)
+    {
+        var id = Notation.Id("a");
+        Change[] changes =
+        [
+            Change.Set(id, X), Change.Set(id, X, Condition.At(1)), Change.Set(id, X, Condition.Exists),
+            Change.Delete(id), Change.Delete(id, 1),
+        ];
+        foreach (var change in changes)
+        {
+            var batch = Batch.Apply(new Entry(1, 1, X, 100, 0, []), [new(change with { AsOf = now }, 0)]);
+            Assert.Equal((isOverdue, !isOverdue), (batch.Items[0].Result.MetOverdue(), batch.IsAltered));
+        }
+    }
+
     /// <remarks>Rules R25 and R26.</remarks>
     [Fact]
     public void An_expiry_deletes_only_an_unlocked_value_with_exactly_that_expiry()

@@ -150,6 +150,11 @@ public sealed class SettingsTests : IDisposable
     public void An_error_names_the_variable(string name, string value, string reason) =>
         Refused($"{name}{reason}", (name, value));
 
+    [Theory]
+    [InlineData("OrleansKv__Nodes"), InlineData("OrleansKv__Gateways__0"), InlineData("ORLEANSKV__DATA")]
+    public void The_settings_of_the_clients_are_not_options(string name) =>
+        Assert.Equal("/var/lib/orleanskv", NodeStart.With([], Nodes, (name, "127.0.0.1:3000")).Data);
+
     [Fact]
     public void The_variables_that_Kubernetes_adds_for_a_service_are_not_options()
     {

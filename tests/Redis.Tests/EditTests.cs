@@ -59,8 +59,8 @@ public sealed class EditTests : RespTest
     }
 
     [Theory]
-    [InlineData("MSET refused 1 refused-too 1", "-TRYAGAIN")]
-    [InlineData("MSET a 1 refused 1", "-UNKNOWN Some of the keys")]
+    [InlineData("SET refused 1", "-TRYAGAIN")]
+    [InlineData("MSET a 1 refused 1", "-OOM The disks are full")]
     [InlineData("SET full 1", "-OOM The disks are full")]
     public async Task Only_a_command_that_changed_nothing_asks_to_be_repeated(string command, string reply)
     {

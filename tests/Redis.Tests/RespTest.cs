@@ -40,9 +40,6 @@ public abstract class RespTest : IAsyncLifetime
     /// <summary>Whether the nodes that start from now on keep the order only of commands on the same key.</summary>
     protected bool OrdersByKey { get; set; }
 
-    /// <inheritdoc cref="OrdersByKey"/>
-    protected bool RefusesOversize { get; set; }
-
     /// <summary>Milliseconds between the earliest and the latest time of the store.</summary>
     protected long ClockSpread { get; set; }
 
@@ -86,7 +83,6 @@ public abstract class RespTest : IAsyncLifetime
         {
             Address = new($"kv-{peer.Name}", 6379),
             OrdersByKey = OrdersByKey,
-            RefusesOversize = RefusesOversize,
         };
         ListenOptions redis = null!;
         var server = new ApiServer(engine)

@@ -91,68 +91,6 @@ public sealed class TransactionTests : RespTest
     }
 
     [Fact]
-    public async Task Beyond_the_limits_of_a_transaction_older_commands_take_their_keys_one_by_one()
-    {
-        var node = await StartAsync(_store, _time);
-        var client = await ConnectAsync(node);
-        var keys = string.Join(' ', Many(1001, i => $"k{i}"));
-        Assert.Equal("+OK", await client.AskAsync("MSET " + string.Join(' ', Many(1001, i => $"k{i} v"))));
-        Assert.Equal(":1001 | :1001", await client.AskAsync($"EXISTS {keys}", $"DEL {keys}"));
-        string[] large = [.. "abcde".SelectMany(key => new[] { $"{key}", new string('x', 900_000) })];
-        await client.SendAsync(RespClient.Frame(["MSETNX", .. large]) + RespClient.Frame(["MSET", .. large]));
-        Assert.Matches(@"^-ERR A transaction may write at most .* \| \+OK$", await client.ReadAsync(2));
-        _store.BeforeTransaction = _ => new WriteResult.InsufficientStorage("");
-        Assert.Equal(":2", await client.AskAsync("DEL a b"));
-        _store.BeforeTransaction = _ => new WriteResult.NotApplied("Reworded.") { Cause = Cause.Contended };
-        Assert.Matches(@"^-TRYAGAIN .* \| :1$", await client.AskAsync("DEL c d", $"DEL c {keys[..1000]}"));
-        Assert.Equal([("DEL", 3), ("EXISTS", 1), ("MSET", 2)], node.Refused.Splits.Select(Pair).Order());
-
-        static (string, long) Pair(KeyValuePair<string, long> one) => (one.Key, one.Value);
-    }
-
-    [Theory]
-    [InlineData(1000, 1)]
-    [InlineData(45, 100_000)]
-    public async Task A_transaction_beyond_the_limits_runs_in_order_as_a_pipeline_and_is_counted(int keys, int bytes)
-    {
-        var node = await StartAsync(_store, _time);
-        var client = await ConnectAsync(node);
-        var sets = Many(keys, i => RespClient.Frame("SET", $"k{i}", new('x', bytes)) + "INCR n\r\n");
-        foreach (var before in new[] { 0, keys })
-        {
-            await client.SendAsync($"MULTI\r\n{string.Concat(sets)}SELECT 0\r\nLPOP n\r\nEXEC\r\n");
-            await client.ReadAsync((2 * keys) + 3);
-            Assert.Matches(
-                $@"^\*\d+ {string.Join(' ', Many(keys, i => $@"\+OK :{before + i + 1}"))} \+OK -WRONGTYPE",
-                await client.ReadAsync());
-        }
-        Assert.Equal($":{keys + 1}", await client.AskAsync("DBSIZE"));
-        Assert.Equal(2, node.Refused.Splits["MULTI"]);
-        Assert.Single(Refusals.Errors, line => line.Contains("not atomic"));
-    }
-
-    [Fact]
-    public async Task A_transaction_beyond_the_limits_stops_at_a_failure_and_says_how_far_it_got()
-    {
-        _store.BeforeTransaction = plan => Noted(plan, _plans.Count == 1 ? new WriteResult.Unknown("") : null);
-        var client = await NewClientAsync();
-        await client.AskAsync(["MULTI", .. Many(1100, i => $"SET k{i} v")]);
-        Assert.Matches(
-            @"^-UNKNOWN .* The first 128 of its 1100 commands were carried out.* \| :128$",
-            await client.AskAsync("EXEC", "DBSIZE"));
-    }
-
-    [Fact]
-    public async Task A_transaction_beyond_the_limits_has_the_same_limit_on_its_reply()
-    {
-        Limits.MaxBatchAnswerBytes = 2 << 20;
-        var client = await NewClientAsync();
-        await client.AskAsync("SETRANGE large 100000 x");
-        await client.AskAsync(["MULTI", .. Many(1100, i => $"MGET k{i} large")]);
-        Assert.StartsWith("-ERR the reply would be larger", await client.AskAsync("EXEC"));
-    }
-
-    [Fact]
     public async Task A_transaction_beyond_the_limits_that_watches_keys_changes_nothing() => Assert.Matches(
         @"\| -EXECABORT .* at most 1,000 keys.* \| :0$", await (await NewClientAsync()).AskAsync(
             ["WATCH k0", "MULTI", .. Many(1001, i => $"SET k{i} v"), "EXEC", "DBSIZE"]));
@@ -198,23 +136,25 @@ public sealed class TransactionTests : RespTest
     }
 
     [Fact]
-    public async Task A_node_can_refuse_all_that_it_would_split_except_deleting_from_a_full_disk()
+    public async Task A_command_or_transaction_that_cannot_be_atomic_changes_nothing()
     {
-        RefusesOversize = true;
         var node = await StartAsync(_store, _time);
         var (client, most) = (await ConnectAsync(node), OrleansKv.Limits.LargeTransactionKeys);
         await client.AskAsync(["MULTI", .. Many(most + 1, i => $"SET k{i} v")]);
-        Assert.StartsWith("-EXECABORT", await client.AskAsync("EXEC"));
+        Assert.Matches(@"^-EXECABORT .*pipeline\(transaction=False\)", await client.AskAsync("EXEC"));
         await client.AskAsync(["MULTI", .. Many(5, i => $"SETRANGE k{i} {OrleansKv.Limits.ValueBytes - 1} v")]);
         Assert.StartsWith("-EXECABORT", await client.AskAsync("EXEC"));
         foreach (var name in new[] { "MSET", "MGET", "DEL" })
             Assert.StartsWith("-ERR", await client.AskAsync(name + string.Concat(Many(most + 1, i => $" k{i} v"))));
         Assert.Equal(":0", await client.AskAsync("DBSIZE"));
-        Assert.Empty(node.Refused.Splits);
         await client.AskAsync(["MULTI", .. Many(most, i => $"SET k{i} v")]);
         Assert.StartsWith($"*{most} +OK", await client.AskAsync("EXEC"));
         _store.BeforeTransaction = _ => new WriteResult.InsufficientStorage("");
-        Assert.Matches(@"^-OOM .* \| :2$", await client.AskAsync("MSET a 1 b 2", "DEL k0 k1"));
+        Assert.StartsWith("-OOM", await client.AskAsync("MSET a 1 b 2"));
+        Assert.Matches("^-OOM .*one key per command", await client.AskAsync("DEL k0 k1"));
+        Assert.Equal(":1", await client.AskAsync("DEL k0"));
+        // A pipeline of deletes frees space too, although it cannot share a transaction.
+        Assert.Equal(":1 | :1", await client.AskAsync("DEL k1", "DEL k2"));
     }
 
     [Theory]
@@ -231,14 +171,30 @@ public sealed class TransactionTests : RespTest
             "DBSIZE",
         ]));
 
-    [Fact]
-    public async Task Overload_does_not_split_a_command_on_many_keys()
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task Overload_or_contention_does_not_split_a_command_on_many_keys(bool isContended)
     {
         var client = await NewClientAsync();
-        _store.BeforeTransaction = _ => new WriteResult.NotApplied("Too many operations are waiting at this node.");
+        var cause = isContended ? Cause.Contended : default;
+        _store.BeforeTransaction = _ => new WriteResult.NotApplied("") { Cause = cause };
         foreach (var name in new[] { "DEL", "MGET", "MSET" })
             Assert.StartsWith("-TRYAGAIN", await client.AskAsync(name + string.Concat(Many(129, i => $" k{i} v"))));
         Assert.Equal(":0", await client.AskAsync("DBSIZE"));
+    }
+
+    [Theory]
+    [InlineData("text/html", "APPEND k 2", "text/html"), InlineData("text/html", "SETRANGE k 0 2", "text/html")]
+    [InlineData("text/html", "UPD k 2", "text/html"), InlineData(Value.Json, "INCRBYFLOAT k 0.5", Value.Json)]
+    [InlineData(Value.Json, "UPD k [2]", Value.Json), InlineData(Value.Json, "APPEND k x", Value.PlainText)]
+    public async Task An_edit_keeps_the_expiry_and_a_media_type_that_still_fits(string type, string edit, string after)
+    {
+        var (client, key) = (await NewClientAsync(), Key.From("k"));
+        var expiry = DateTimeOffset.FromUnixTimeSeconds(4_102_444_800);
+        await _store.ChangeAsync(
+            key, Change.Set(new(1, 1), new("1"u8.ToArray(), type), default, expiry.ToUnixTimeMilliseconds()), default);
+        Assert.DoesNotContain("-", await client.AskAsync(edit));
+        var found = Assert.IsType<ReadResult.Found>(await _store.GetAsync(key, Consistency.Linearizable, default));
+        Assert.Equal((after, expiry), (found.Value.ContentType, found.ExpiresAt));
     }
 
     [Fact]

@@ -45,7 +45,7 @@ public sealed class ExpiryModelTests
         Assert.False(Linearizability.Holds([Lease, Found(30, 100), Found(40, 101)]));
 
     [Fact]
-    public void A_delete_may_find_an_overdue_value() => Assert.True(
+    public void No_delete_finds_an_overdue_value() => Assert.False(
         Linearizability.Holds([Lease, new(Delete, 500, 501, Outcome.Committed, Condition.Exists, Revision: 2)]));
 
     [Theory]

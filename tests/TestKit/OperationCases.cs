@@ -66,11 +66,11 @@ public static class OperationCases
         var (differs, absent) = (new ConditionFailed(0), new ConditionFailed(null));
         const string Failed = "condition-failed";
         yield return new("set if equal", set, same, Changed, Text("new"), 200, "revision", "replaced");
-        yield return new("set if equal, but other", set, other, differs, other, 412, Failed, "at revision");
+        yield return new("set if equal, but other", set, other, differs, other, 412, Failed, "value differs");
         yield return new("set if equal, but absent", set, null, absent, null, 412, Failed, "no value");
         yield return new("delete if equal", delete, same, Changed, null, 204, "", "deleted");
         yield return new("delete if equal bytes", delete, new(same.Bytes, "a/b"), Changed, null, 204, "", "deleted");
-        yield return new("delete if equal, but other", delete, other, differs, other, 412, Failed, "at revision");
+        yield return new("delete if equal, but other", delete, other, differs, other, 412, Failed, "value differs");
         yield return new("delete if equal, but absent", delete, null, absent, null, 412, Failed, "no value");
     }
 

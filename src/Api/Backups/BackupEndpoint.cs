@@ -25,11 +25,9 @@ internal sealed class BackupEndpoint(StoreEngine engine, Commands commands)
         if (snapshot.Value) return await SnapshotAsync(request, histories.Value);
         var parsed = ListRequest.Parse(request.Query);
         if (parsed.Problem is { } problem) return problem;
-        if (parsed.Value!.Query.Mode != ListMode.Keys)
-            return Problems.BadRequest("A backup takes neither 'count' nor 'next': use GET /_/keys.");
-        if (histories.Value) return await HistoriesAsync(request, parsed.Value.Query);
+        if (histories.Value) return await HistoriesAsync(request, parsed.Value!.Query);
         var page = await engine.ListValuesAsync(
-            request.Caller, parsed.Value.Query, value => value.Bytes.Length, request.Aborted);
+            request.Caller, parsed.Value!.Query, value => value.Bytes.Length, request.Aborted);
         if (ListEndpoint.ProblemOf(page) is { } noPage) return noPage;
         var records = BackupRecords.Of(page.Value.Keys.Select(BackupItem.Entry.Of));
         await SendAsync(request.Context, records, EndOf(records, page.Value.Cursor));
@@ -88,7 +86,7 @@ internal sealed class BackupEndpoint(StoreEngine engine, Commands commands)
     private async ValueTask<Problem?> SnapshotAsync(ApiRequest request, bool withHistories)
     {
         var query = request.Query;
-        if (Array.Find(["from", "to", "reverse", "count", "next"], query.Has) is { } other)
+        if (Array.Find(["from", "to", "reverse"], query.Has) is { } other)
             return Problems.BadRequest($"A snapshot takes 'prefix', 'limit' and 'cursor', but not '{other}'.");
         var (prefix, cursor) = (query.Find("prefix"), query.Find("cursor"));
         var limit = ListRequest.LimitOf(query.Find("limit"));

@@ -37,8 +37,7 @@ internal sealed class RestoreEndpoint(StoreEngine engine)
         const string Usage = "Name the restore: DELETE /_/restores?id=ID, with &finished if all its keys were sent.";
         var (named, finished) = (request.Query.Find("id"), request.Query.Flag("finished"));
         if ((named.Problem ?? finished.Problem) is { } problem) return problem;
-        if (!request.Query.HasOnly("id", "finished") || !Guid.TryParse(named.Value, out var id))
-            return Problems.BadRequest(Usage);
+        if (!Guid.TryParse(named.Value, out var id)) return Problems.BadRequest(Usage);
         return Answer(request, await engine.EndRestoreAsync(request.Caller, id, finished.Value, request.Aborted));
     }
 

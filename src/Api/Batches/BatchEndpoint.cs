@@ -5,11 +5,6 @@ internal sealed class BatchEndpoint(StoreEngine engine)
 {
     public async ValueTask<Problem?> AnswerAsync(ApiRequest request)
     {
-        if (Preconditions.AreGiven(request.Headers))
-            return Problems.BadRequest(
-                "A batch takes no condition in its headers: give each operation its own \"ifMatch\" or "
-                + "\"ifNoneMatch\".");
-        if (Safeguards.ProblemOf(request.Query, null) is { } dropped) return dropped;
         var age = IdempotencyHeaders.AgeOf(request.Headers[IdempotencyHeaders.AgeHeader]);
         var keepsReceipts = IdempotencyHeaders.KeepsReceipt(request.Headers);
         var whole = IdempotencyHeaders.Of(request.Headers, request.Query);

@@ -33,8 +33,8 @@ internal static class BatchMembers
     }
 
     /// <summary>
-    /// Parses an operation's "value": the JSON exactly as sent or, if "contentType" names another type, the text or
-    /// bytes that it encodes.
+    /// Parses an operation's "value": the JSON exactly as sent or, with an "encoding" or another "contentType", the
+    /// text or bytes that it encodes.
     /// </summary>
     /// <returns>Null if absent.</returns>
     public static Parsed<Value?> ValueOf(Members members, int maxValueBytes)
@@ -45,11 +45,14 @@ internal static class BatchMembers
         var type = MediaTypes.OfBody(named.Value ?? Value.Json);
         if (type.Problem is { } noType) return noType;
         var isJson = type.Value == Value.Json;
-        if (isJson && encoding.Value is not null)
-            return Problems.BadRequest("A JSON value has no \"encoding\": use it only with another \"contentType\".");
+        if (named.Value is null && encoding.Value is not null)
+            return Problems.BadRequest("A value with an \"encoding\" needs a \"contentType\".");
         var bytes = json;
-        if (!isJson && ValueJson.Decode(json, encoding.Value, out bytes) is { } error)
-            return Problems.BadRequest(error);
+        if (!isJson || encoding.Value is not null)
+        {
+            if (ValueJson.Decode(json, encoding.Value, out bytes) is { } error) return Problems.BadRequest(error);
+            if (isJson && JsonText.ProblemOfValue(bytes) is { } notJson) return notJson;
+        }
         return bytes.Length > maxValueBytes ? Problems.ValueTooLong(maxValueBytes) : new Value(bytes, type.Value!);
     }
 }

@@ -8,10 +8,6 @@ internal sealed class TransactionEndpoint(StoreEngine engine)
     public async ValueTask<Problem?> AnswerAsync(ApiRequest request)
     {
         var (headers, query, caller) = (request.Headers, request.Query, request.Caller);
-        if (headers.IfMatch.Count + headers.IfNoneMatch.Count > 0 || !query.HasOnly("idempotencyKey"))
-            return Problems.BadRequest(
-                "A transaction takes no condition in its headers, and no query other than ?idempotencyKey=: put its "
-                + "comparisons into \"if\".");
         var idempotency = IdempotencyHeaders.Of(headers, query);
         if (idempotency.Problem is { } noId) return noId;
         var body = await BatchBody.OfTransaction.ReadAsync<TransactionBody>(

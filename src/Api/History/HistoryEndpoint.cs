@@ -13,8 +13,6 @@ internal sealed class HistoryEndpoint(StoreEngine engine)
     public async ValueTask<Problem?> ReadAsync(ApiRequest request)
     {
         var query = request.Query;
-        if (!query.HasOnly("name", "values"))
-            return Problems.BadRequest("GET /_/history takes name and values. GET /{key}?rev=N reads one revision.");
         var (key, values) = (KeyOf(request), query.Has("values") ? query.Flag("values") : true);
         if ((key.Problem ?? values.Problem) is { } problem) return problem;
         var read = await engine.GetHistoryAsync(request.Caller, key.Value, request.Aborted);
@@ -31,8 +29,6 @@ internal sealed class HistoryEndpoint(StoreEngine engine)
     /// </summary>
     public async ValueTask<Problem?> ListAsync(ApiRequest request)
     {
-        if (!request.Query.HasOnly("prefix", "limit", "cursor"))
-            return Problems.BadRequest("GET /_/histories takes prefix, limit and cursor.");
         var parsed = ListRequest.Parse(request.Query);
         if (parsed.Problem is { } problem) return problem;
         var page = await engine.ListHistoriesAsync(request.Caller, parsed.Value!.Query, request.Aborted);
@@ -58,8 +54,6 @@ internal sealed class HistoryEndpoint(StoreEngine engine)
 
     public async ValueTask<Problem?> PurgeAsync(ApiRequest request)
     {
-        if (HasCondition(request) || !request.Query.HasOnly("name"))
-            return Problems.BadRequest("DELETE /_/history takes only name: it purges all earlier revisions.");
         var key = KeyOf(request);
         if (key.Problem is { } problem) return problem;
         var purged = await engine.PurgeHistoryAsync(request.Caller, key.Value, request.Aborted);
@@ -71,8 +65,6 @@ internal sealed class HistoryEndpoint(StoreEngine engine)
     public async ValueTask<Problem?> PurgeAllAsync(ApiRequest request)
     {
         var query = request.Query;
-        if (HasCondition(request) || !query.HasOnly("prefix", "all", "cursor"))
-            return Problems.BadRequest("DELETE /_/histories takes prefix or all, and cursor, but no condition.");
         var (parsed, all) = (ListRequest.Parse(query), query.Flag("all"));
         if ((parsed.Problem ?? all.Problem) is { } problem) return problem;
         var range = parsed.Value!.Query;
@@ -84,9 +76,6 @@ internal sealed class HistoryEndpoint(StoreEngine engine)
             ? NotPurged(refusal)
             : await SendPurgedAsync(request, step.Value);
     }
-
-    private static bool HasCondition(ApiRequest request) =>
-        request.Headers.IfMatch.Count + request.Headers.IfNoneMatch.Count > 0;
 
     private static long BytesOf(KeyHistory history, bool withValues) => history.Revisions.Sum(revision =>
         RevisionBytes + (withValues && revision.Value is { } value ? JsonBody.BytesOf(value) : 0));

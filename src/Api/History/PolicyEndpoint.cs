@@ -11,7 +11,6 @@ internal sealed class PolicyEndpoint(StoreEngine engine)
 
     public async ValueTask<Problem?> ListAsync(ApiRequest request)
     {
-        if (!request.Query.HasOnly()) return Problems.BadRequest("GET /_/history/policies takes no parameters.");
         var policies = await engine.ListPoliciesAsync(request.Caller, request.Aborted);
         if (policies.Refusal is { } refusal) return Problems.Of(refusal);
         return await JsonBody.SendObjectAsync(request.Context, json =>
@@ -39,8 +38,8 @@ internal sealed class PolicyEndpoint(StoreEngine engine)
     {
         var prefix = request.Query.Find("prefix");
         if (prefix.Problem is { } problem) return problem;
-        if (prefix.Value is null || !request.Query.HasOnly("prefix"))
-            return Problems.BadRequest("Name only the prefix of the policy: /_/history/policies?prefix=config/.");
+        if (prefix.Value is null)
+            return Problems.BadRequest("Name the prefix of the policy: /_/history/policies?prefix=config/.");
         var ended = await engine.EndPolicyAsync(request.Caller, prefix.Value, request.Aborted);
         // A trailing '*' is tried as a wildcard only now, because a policy's prefix may end with a literal one.
         var keys = PrefixPattern.ToPrefix(prefix.Value);
@@ -60,7 +59,7 @@ internal sealed class PolicyEndpoint(StoreEngine engine)
     {
         var (prefix, count, age) = (query.Find("prefix"), query.Find("count"), query.Find("age"));
         if ((prefix.Problem ?? count.Problem ?? age.Problem) is { } problem) return problem;
-        if (prefix.Value is null || !query.HasOnly("prefix", "count", "age")) return Problems.BadRequest(Usage);
+        if (prefix.Value is null) return Problems.BadRequest(Usage);
         if (!int.TryParse(count.Value, NumberStyles.None, CultureInfo.InvariantCulture, out var kept))
             return Problems.BadRequest($"The count must be a number from 1 to {Limits.HistoryRevisions}. {Usage}");
         if (age.Value is null) return new HistoryPolicy(PrefixPattern.ToPrefix(prefix.Value), kept);

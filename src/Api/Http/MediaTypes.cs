@@ -96,6 +96,14 @@ internal static class JsonText
             : Problems.BadRequest($"The JSON body is not UTF-8, at byte {FirstInvalid(body)}: send it as UTF-8.");
     }
 
+    /// <returns>Why the bytes cannot be stored as a JSON value; null if they can.</returns>
+    public static Problem? ProblemOfValue(ReadOnlySpan<byte> bytes) =>
+        Utf8.IsValid(bytes) && ValueJson.IsWellFormed(bytes)
+            ? null
+            : Problems.BadRequest(
+                $"The value is not JSON in UTF-8, without a byte order mark and at most {ValueJson.Depth:N0} levels "
+                + "deep: correct it, or store it with another content type.");
+
     /// <summary>Describes why a reader rejected a body: its syntax is wrong, or it is nested too deeply.</summary>
     /// <param name="shape">An example of a valid body, as a sentence.</param>
     public static Problem ProblemOf(JsonException error, ReadOnlySpan<byte> body, string shape)

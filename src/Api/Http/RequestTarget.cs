@@ -40,6 +40,8 @@ internal readonly struct QueryText(ReadOnlyMemory<char> text)
 {
     public QueryStringEnumerable Pairs => new(text);
 
+    public bool IsEmpty => text.IsEmpty;
+
     /// <returns>The decoded value; null if the parameter is absent, and empty if it has no value.</returns>
     public Parsed<string?> Find(string name, StringComparison spelling = StringComparison.Ordinal)
     {
@@ -53,14 +55,6 @@ internal readonly struct QueryText(ReadOnlyMemory<char> text)
             found = pair.EncodedValue;
         }
         return found is { } value ? Decode(name, value.Span) : (string?)null;
-    }
-
-    /// <summary>Whether the query has no parameters other than the given ones.</summary>
-    public bool HasOnly(params ReadOnlySpan<string> names)
-    {
-        foreach (var pair in Pairs)
-            if (!names.Contains(pair.DecodeName().ToString())) return false;
-        return true;
     }
 
     public bool Has(string name) => Find(name) is { Problem: not null } or { Value: not null };

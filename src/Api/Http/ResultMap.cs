@@ -33,9 +33,23 @@ internal static class ResultMap
     /// <summary>Returns the error response for a change of one key; null if it committed.</summary>
     /// <param name="given">The condition as sent. If only the implied "key exists" fails, that is a 404.</param>
     public static Problem? ProblemOf(WriteResult result, Key key, Change change, Condition given) =>
-        result is WriteResult.ConditionFailed && change.Condition != given
-            ? Problems.NoSuchKey(key)
-            : ProblemOf(result);
+        result switch
+        {
+            WriteResult.ConditionFailed when change.Condition != given => Problems.NoSuchKey(key),
+            WriteResult.ConditionFailed { Revision: { } revision } when MismatchOf(given) is { } mismatch =>
+                ProblemOf(result)! with { Detail = $"{mismatch} (revision {revision}); nothing was changed." },
+            _ => ProblemOf(result),
+        };
+
+    /// <returns>Why an existing key fails the condition; null if the reason is its revision.</returns>
+    private static string? MismatchOf(Condition failed) => failed.Kind switch
+    {
+        ConditionKind.Absent => "The key already exists",
+        ConditionKind.Value => "The key's value differs from the expected one",
+        ConditionKind.AtLeast => "The key's value is below the bound, or is not an integer",
+        ConditionKind.AtMost => "The key's value is above the bound, or is not an integer",
+        _ => null,
+    };
 
     /// <summary>The error response for a take from a queue that may or may not have removed the entry.</summary>
     /// <param name="entry">Writes the entry into the response, since it may no longer exist anywhere else.</param>

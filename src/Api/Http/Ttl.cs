@@ -12,7 +12,8 @@ internal static class Ttl
     /// <summary>How the name of the query parameter is compared: many users write TTL.</summary>
     public const StringComparison Spelling = StringComparison.OrdinalIgnoreCase;
 
-    private const string Header = "Ttl";
+    public const string Header = "Ttl";
+
     private const string Never = "none";
 
     public static readonly Problem GivenTwice = Problems.BadRequest(

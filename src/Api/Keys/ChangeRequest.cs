@@ -12,7 +12,6 @@ internal static class ChangeRequest
         ApiRequest request, Key key, OperationInfo operation, StoreEngine engine)
     {
         var (headers, query) = (request.Headers, request.Query);
-        if (Safeguards.ProblemOf(query, operation) is { } dropped) return dropped;
         var given = Preconditions.OfChange(headers, query);
         if (given.Problem is { } noCondition) return noCondition;
         if (!operation.Allows(given.Value)) return Problems.NeedsKey(operation);

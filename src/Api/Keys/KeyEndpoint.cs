@@ -43,9 +43,6 @@ internal sealed class KeyEndpoint(StoreEngine engine, ReadEndpoint reads, WriteE
         if (key.Refusal is { } noKey) return new(Problems.Of(noKey));
         if (operation.Problem is { } noOperation) return new(noOperation);
         if (!isRead && operation.Value is null) return new(Problems.NotAllowed(method, Methods));
-        if (method != "POST" && query.Has(WriteEndpoint.Op))
-            return new(Problems.BadRequest($"The query parameter 'op' is only for POST, not for {method}."));
-        if (operation.Value is null or { Deletes: true } && Safeguards.OfOneKey(query) is { } range) return new(range);
         return operation.Value is { } change
             ? writes.ChangeAsync(request, key.Value, change)
             : reads.AnswerAsync(request, key.Value);

@@ -17,14 +17,18 @@ internal static class PutRequest
         if (type.Problem is { } noType) return noType;
         var ttl = Ttl.Of(request.Headers, query);
         if (ttl.Problem is { } noTtl) return noTtl;
+        var raw = query.Flag("raw");
+        if (raw.Problem is { } noFlag) return noFlag;
 
-        var isEnvelope = type.Value == Value.Json;
+        var isJson = type.Value == Value.Json;
+        var isEnvelope = isJson && !raw.Value;
         var limit = isEnvelope ? maxValueBytes + ApiLimits.EnvelopeBytes : maxValueBytes;
         var read = await RequestBody.ReadAsync(context, limit, () => Problems.ValueTooLong(maxValueBytes));
         if (read.Problem is { } noBody) return noBody;
         using var body = read.Value!;
+        if (isJson && JsonCharset.ProblemOf(request.ContentType, body.Bytes) is { } notUtf8) return notUtf8;
+        if (isJson && raw.Value && JsonText.ProblemOfValue(body.Bytes) is { } notJson) return notJson;
         if (!isEnvelope) return new PutBody(new(body.Bytes.ToArray(), type.Value!), ttl.Value);
-        if (JsonCharset.ProblemOf(request.ContentType, body.Bytes) is { } notUtf8) return notUtf8;
         var put = Envelope.Parse(JsonText.WithoutMark(body.Bytes), maxValueBytes);
         if (put.Problem is not null || ttl.Value is not { } outside) return put;
         return put.Value.Ttl is null or 0 ? put.Value with { Ttl = outside } : Ttl.GivenTwice;

@@ -15,7 +15,6 @@ internal sealed class ReadEndpoint(StoreEngine engine)
 
     public async ValueTask<Problem?> AnswerAsync(ApiRequest request, Key key)
     {
-        if (Safeguards.OfRead(request.Query, known: Rev) is { } old) return old;
         var revision = RevisionOf(request.Query);
         if (revision.Problem is { } noRevision) return noRevision;
         var consistency = ConsistencyOf(request.Query);
@@ -85,7 +84,7 @@ internal sealed class ReadEndpoint(StoreEngine engine)
     {
         var found = query.Find(Rev);
         if (found.Problem is { } problem) return problem;
-        if (found.Value is not { } text || Safeguards.IsOff(text)) return 0;
+        if (found.Value is not { } text) return 0;
         return long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var revision)
             ? revision
             : Problems.BadRequest("The query parameter 'rev' must be a revision, such as 7.");

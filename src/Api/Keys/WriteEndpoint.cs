@@ -48,15 +48,12 @@ internal sealed class WriteEndpoint(StoreEngine engine)
     }
 
     /// <summary>
-    /// Handles POST /clear. A body, or any parameter but ?floor=, is rejected, because that client probably means to
-    /// delete less than everything.
+    /// Handles POST /clear. A body is rejected, because that client probably means to delete less than everything.
     /// </summary>
     public async ValueTask<Problem?> ClearAsync(ApiRequest request)
     {
         var (context, query) = (request.Context, request.Query);
-        const string Whole = "POST /clear deletes every key: it takes no query other than ?floor=, and no body.";
-        if (Preconditions.AreGiven(request.Headers)) return Problems.BadRequest("POST /clear takes no condition.");
-        if (!query.HasOnly(Floor)) return Problems.BadRequest(Whole);
+        const string Whole = "POST /clear deletes every key: it takes no body.";
         var floor = FloorOf(query, Floor);
         if (floor.Problem is { } noFloor) return noFloor;
         if (await RequestBody.UnwantedAsync(context, Whole) is { } unwanted) return unwanted;

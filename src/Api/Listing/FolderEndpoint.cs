@@ -2,17 +2,12 @@ using Microsoft.AspNetCore.Http;
 
 namespace OrleansKv.Api.Listing;
 
-/// <summary>
-/// Handles GET /_/folder and POST /_/delete. They have their own paths because an older node refuses an unknown path,
-/// but would silently ignore a new parameter.
-/// </summary>
+/// <summary>Handles GET /_/folder and POST /_/delete.</summary>
 internal sealed class FolderEndpoint(StoreEngine engine)
 {
     public async ValueTask<Problem?> ReadAsync(ApiRequest request)
     {
         var query = request.Query;
-        if (!query.HasOnly("prefix", "separator", "contains", "sizes", "limit", "cursor"))
-            return Problems.BadRequest("GET /_/folder takes prefix, separator, contains, sizes, limit and cursor.");
         var (prefix, separator, part) = (query.Find("prefix"), query.Find("separator"), query.Find("contains"));
         var (sizes, cursor) = (query.Flag("sizes"), query.Find("cursor"));
         var limit = ListRequest.LimitOf(query.Find("limit"));
@@ -38,9 +33,8 @@ internal sealed class FolderEndpoint(StoreEngine engine)
 
     public async ValueTask<Problem?> DeleteAsync(ApiRequest request)
     {
-        const string Usage = "POST /_/delete takes prefix, from, to and cursor, but no condition and no body.";
-        var (query, conditions) = (request.Query, request.Headers.IfMatch.Count + request.Headers.IfNoneMatch.Count);
-        if (conditions > 0 || !query.HasOnly("prefix", "from", "to", "cursor")) return Problems.BadRequest(Usage);
+        const string Usage = "POST /_/delete takes prefix, from, to and cursor, but no body.";
+        var query = request.Query;
         var (parsed, cursor) = (ListRequest.RangeOf(query), query.Find("cursor"));
         if ((parsed.Problem ?? cursor.Problem) is { } problem) return problem;
         if (Array.Find(["prefix", "from", "to"], name => query.Find(name).Value == "") is { } empty)

@@ -8,7 +8,6 @@ internal sealed class ListEndpoint(StoreEngine engine)
 {
     public async ValueTask<Problem?> AnswerAsync(ApiRequest request)
     {
-        if (Safeguards.OfListing(request.Query) is { } other) return other;
         var parsed = ListRequest.Parse(request.Query);
         if (parsed.Problem is { } problem) return problem;
         var (query, withValues) = parsed.Value!;

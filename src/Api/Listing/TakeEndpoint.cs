@@ -8,15 +8,13 @@ internal sealed class TakeEndpoint(StoreEngine engine)
     public async ValueTask<Problem?> AnswerAsync(ApiRequest request)
     {
         var (context, query) = (request.Context, request.Query);
-        const string Usage =
-            "POST /_/take has no parameters other than prefix, from, to, reverse and idempotencyKey, and no body.";
-        if (request.Headers.IfMatch.Count + request.Headers.IfNoneMatch.Count > 0)
-            return Problems.BadRequest("POST /_/take takes no condition: it chooses the key itself.");
-        if (!query.HasOnly("prefix", "from", "to", "reverse", "idempotencyKey")) return Problems.BadRequest(Usage);
+        const string Usage = "POST /_/take takes no body: name the queue in the query, as in ?prefix=jobs/.";
         var idempotency = IdempotencyHeaders.Of(request.Headers, query);
         if (idempotency.Problem is { } noId) return noId;
-        if (!query.Has("prefix"))
-            return Problems.BadRequest("Name the queue, as in ?prefix=jobs/. An empty prefix takes any key.");
+        if (!query.Has("prefix")) return Problems.BadRequest("Name the queue, as in ?prefix=jobs/.");
+        // An unset variable in a script must not widen the range.
+        if (Array.Find(["prefix", "from", "to"], name => query.Find(name).Value == "") is { } empty)
+            return Problems.BadRequest($"'{empty}' is empty, so nothing was taken. Name the queue: ?prefix=jobs/.");
         var range = ListRequest.RangeOf(query);
         if (range.Problem is { } noRange) return noRange;
         if (await RequestBody.UnwantedAsync(context, Usage) is { } unwanted) return unwanted;

@@ -10,7 +10,6 @@ internal sealed class WatchEndpoint(StoreEngine engine, Gate gate, WatchMemory m
 {
     public async ValueTask<Problem?> AnswerAsync(ApiRequest request)
     {
-        if (Safeguards.OfRead(request.Query) is { } old) return old;
         var (context, parsed) = (request.Context, WatchRequest.Parse(request.Context.Request, request.Query));
         if (parsed.Problem is { } problem) return problem;
         var opened = await engine.WatchAsync(request.Caller, parsed.Value!.Query, request.Aborted);

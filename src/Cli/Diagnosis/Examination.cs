@@ -220,12 +220,6 @@ internal sealed partial class Examination(
                 + string.Join(", ", refused.Select(one => $"{one.Key} ({one.Value:N0})")) + ".",
                 "Libraries may ignore such errors, and then lose data silently. The node's log names the clients, and"
                 + " docs/redis.md what is supported. The counts begin with the start of the node.");
-        if (node.SplitRedisCommands is { Count: > 0 } split)
-            yield return new(
-                $"The Redis port of {name} has split commands that could not be one transaction: "
-                + string.Join(", ", split.Select(one => $"{one.Key} ({one.Value:N0})")) + ".",
-                $"They were not atomic. If that matters, stay within {Limits.LargeTransactionKeys} keys and the size in"
-                + " docs/redis.md, and set redisOversize to 'refuse'. The node's log names the clients.");
         foreach (var finding in Disk(node)) yield return finding;
         if (Backups(node) is { } backups) yield return backups;
         if (node.CertificateExpires is { } expires && expires - now < CertificateExpiry.Notice)

@@ -42,7 +42,11 @@ internal sealed class KeyListOperation(CommandContext context, bool pages)
     /// </summary>
     public async Task TakeAsync(StoreCommand.Take command, ServerChoice servers, CancellationToken cancellation)
     {
-        var query = ListQuery.Of(command.Range, 1) with { Mode = ListMode.Next };
+        var query = ListQuery.Of(command.Range, 1);
+        // A node's choice of the next key skips sequences with longer names, but a pattern such as q1* asks for them.
+        var wantsLongerNames = command.IsPattern && query.Prefix is [.., not ('/' or ':')]
+            && !SequenceKeys.Heads.StartsWith(query.Prefix, StringComparison.Ordinal);
+        if (!wantsLongerNames) query = query with { Mode = ListMode.Next };
         for (var isContended = true; isContended;)
         {
             isContended = false;

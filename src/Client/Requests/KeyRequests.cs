@@ -28,6 +28,7 @@ internal static class KeyRequests
     {
         var (key, change, operation) = (prepared.Key, prepared.Change!, prepared.Change!.Operation);
         var path = operation.Method == "POST" ? KeyAddress.ForPost(key, QueryOf(change)) : KeyAddress.Path(key);
+        if (IsRawJson(change)) path = KeyAddress.With(path, "raw");
         if (change.ExpiresAt != 0)
         {
             var expiry = DateTimeOffset.FromUnixTimeMilliseconds(change.ExpiresAt).UtcDateTime;
@@ -60,7 +61,7 @@ internal static class KeyRequests
     public static KvRequest Push(PreparedOperation put) => Change(put) with
     {
         Method = HttpMethod.Post,
-        PathAndQuery = $"/_/push?prefix={Uri.EscapeDataString(put.Key.Text)}",
+        PathAndQuery = $"/_/push?prefix={Uri.EscapeDataString(put.Key.Text)}" + (IsRawJson(put.Change!) ? "&raw" : ""),
     };
 
     /// <summary>Builds the request that deletes all keys.</summary>
@@ -73,11 +74,14 @@ internal static class KeyRequests
         + (change.Operation.Has(Takes.By) ? string.Create(CultureInfo.InvariantCulture, $"&by={change.By}") : "")
         + (change is { Operation.NeedsTtl: true, Ttl: 0 } ? "&ttl=none" : "");
 
+    /// <summary>Whether the value is sent without an envelope, which would lose the white space around it.</summary>
+    private static bool IsRawJson(Change change) => change.Value is { } value && ValueJson.IsPadded(value);
+
     /// <summary>
-    /// Builds the request body for a value; JSON is wrapped in an object with a "value" property. The bytes are always
-    /// copied, so that retries send the same ones even if the caller modifies its array.
+    /// Builds the request body for a value; JSON is usually wrapped in an object with a "value" property. The bytes are
+    /// always copied, so that retries send the same ones even if the caller modifies its array.
     /// </summary>
-    private static byte[] BodyOf(Value value) => ValueJson.IsJson(value.ContentType)
+    private static byte[] BodyOf(Value value) => ValueJson.IsJson(value.ContentType) && !ValueJson.IsPadded(value)
         ? [.. "{\"value\":"u8, .. value.Bytes.Span, .. "}"u8]
         : value.Bytes.ToArray();
 }

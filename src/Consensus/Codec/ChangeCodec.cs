@@ -46,7 +46,6 @@ public static class ChangeCodec
         to.Flag(change.Value is not null);
         if (change.Value is { } value) to.Value(value);
         if (!options.ConcernsHistory) return;
-        to.Flag(options.DropsHistory);
         to.Flag(options.IsRestore);
         to.Bytes(options.SavedHistory.Span);
     }
@@ -76,7 +75,6 @@ public static class ChangeCodec
         if ((first & ConcernsHistory) != 0)
             options = options with
             {
-                DropsHistory = from.Flag(),
                 IsRestore = from.Flag(),
                 SavedHistory = ReadSavedHistory(ref from),
             };

@@ -75,10 +75,6 @@ public sealed partial record Change
     /// </summary>
     internal bool IsRetry => !FirstSentAfter.IsNone;
 
-    /// <summary>Why the key loses its history, if it does. A get-and-delete always discards the history.</summary>
-    internal HistoryCut HistoryLoss =>
-        Kind == ChangeKind.GetAndDelete || Options.DropsHistory ? HistoryCut.Taken : HistoryCut.None;
-
     /// <summary>
     /// The <see cref="FirstSentAfter"/> of a retry whose first attempt may have been sent at any time in the past.
     /// </summary>
@@ -89,11 +85,6 @@ public sealed partial record Change
 
     internal OperationInfo Operation => OperationTable.Find(Kind, Value is not null)
         ?? throw new InvalidOperationException($"The kind {Kind} is unknown.");
-
-    /// <summary>
-    /// Whether the change reads or keeps the key's current value, which therefore must not have expired (rule R19).
-    /// </summary>
-    internal bool BuildsOnValue => Kind != ChangeKind.Write || Condition.Tag is not null;
 
     /// <summary>Computes the <see cref="Fingerprint"/> for a change whose id comes from a client.</summary>
     internal uint HashOfRequest() =>

@@ -18,15 +18,12 @@ internal sealed record ChangeOptions
     /// </summary>
     public bool IsBulk { get; init; }
 
-    /// <summary>Whether the change consumes the value, and so discards the key's history (rule R135).</summary>
-    public bool DropsHistory { get; init; }
-
     /// <summary>Whether the change restores a key from a backup (rule R138).</summary>
     public bool IsRestore { get; init; }
 
     /// <summary>The encoded history that a backup has for the key (rule R138); empty: none.</summary>
     public ReadOnlyMemory<byte> SavedHistory { get; init; }
 
-    /// <summary>Whether the change drops or restores a history.</summary>
-    public bool ConcernsHistory => DropsHistory || IsRestore || !SavedHistory.IsEmpty;
+    /// <summary>Whether the change restores a history.</summary>
+    public bool ConcernsHistory => IsRestore || !SavedHistory.IsEmpty;
 }

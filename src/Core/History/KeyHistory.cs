@@ -76,7 +76,7 @@ public enum HistoryCut
     /// <summary>The earlier revisions were purged.</summary>
     Purge = 5,
 
-    /// <summary>The key was deleted by a getdel or a take, which keep no value.</summary>
+    /// <summary>The key was deleted by a getdel or a take, which kept no value before release 2.0.</summary>
     Taken = 6,
 
     /// <summary>The key was deleted while the disks were full.</summary>

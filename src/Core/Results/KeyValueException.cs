@@ -21,7 +21,7 @@ public sealed class ConditionFailedException : KeyValueException
     public ConditionFailedException(string key, long? revision)
         : base(revision is null
             ? $"The condition on {key} failed: the key has no value."
-            : $"The condition on {key} failed: the key is at revision {revision}.")
+            : $"The condition on {key} failed for its current value, which has revision {revision}.")
     {
         Data[nameof(Key)] = key;
         Data[nameof(Revision)] = revision;

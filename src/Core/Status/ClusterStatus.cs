@@ -81,12 +81,6 @@ public sealed record ClusterStatus(
     public IReadOnlyDictionary<string, long>? RefusedRedisCommands { get; init; }
 
     /// <summary>
-    /// How often the Redis port has split a command into steps because it could not run atomically, by command name,
-    /// since the start of the process. Null without that port.
-    /// </summary>
-    public IReadOnlyDictionary<string, long>? SplitRedisCommands { get; init; }
-
-    /// <summary>
     /// The nodes that own keys, as the answering node sees them. Sending a change to its key's owner saves a network
     /// hop. Null in a cluster without silos.
     /// </summary>

@@ -13,7 +13,7 @@ internal static class IntegerValue
 
     public static bool TryRead(Value value, out long number)
     {
-        var text = value.Bytes.Span;
+        var text = ValueJson.IsJson(value.ContentType) ? value.Bytes.Span.Trim(ValueJson.Space) : value.Bytes.Span;
         number = 0;
         if (text.Length is 0 or > LongestText) return false;
         if (text.SequenceEqual("-0"u8) && !ValueJson.IsJson(value.ContentType)) return false; // only JSON spells 0 so

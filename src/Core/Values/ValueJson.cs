@@ -23,12 +23,21 @@ internal static class ValueJson
 
     private static readonly JsonReaderOptions Reading = new() { MaxDepth = Depth };
 
+    /// <summary>The white space that JSON allows between tokens.</summary>
+    public static ReadOnlySpan<byte> Space => " \t\r\n"u8;
+
     /// <summary>
     /// Whether a node stores this content type as <see cref="Value.Json"/>; case and parameters are ignored.
     /// </summary>
     public static bool IsJson(string contentType) =>
         contentType.AsSpan().Trim().StartsWith(Value.Json, StringComparison.OrdinalIgnoreCase)
         && contentType.AsSpan().Trim()[Value.Json.Length..].TrimStart() is "" or [';', ..];
+
+    /// <summary>
+    /// Whether a value is JSON that begins or ends with white space, which a member of a JSON request cannot carry.
+    /// </summary>
+    public static bool IsPadded(Value value) =>
+        value.Bytes.Span.Trim(Space).Length != value.Bytes.Length && IsJson(value.ContentType);
 
     /// <summary>Writes "value", "encoding" if it is needed, and "contentType" if it is asked for.</summary>
     public static void Write(Utf8JsonWriter json, Value value, bool withType = true)
@@ -63,6 +72,13 @@ internal static class ValueJson
             return;
         }
         JsonDocument.Parse(value.Bytes, Deep).Dispose();
+        if (IsPadded(value))
+        {
+            json.WriteBase64String("value"u8, value.Bytes.Span);
+            json.WriteString("encoding"u8, "base64"u8);
+            json.WriteString("contentType"u8, Value.Json);
+            return;
+        }
         json.WritePropertyName("value"u8);
         json.WriteRawValue(value.Bytes.Span, skipInputValidation: true);
     }
@@ -76,11 +92,21 @@ internal static class ValueJson
         var (type, encoding) = (Text(holder, "contentType") ?? Value.Json, Text(holder, "encoding"));
         var member = JsonMarshal.GetRawUtf8Value(value);
         if (encoding is null && (type == Value.Json || value.ValueKind != JsonValueKind.String))
-            return new(member.ToArray(), type);
+            return new(WithPadding(member, JsonMarshal.GetRawUtf8Value(holder)).ToArray(), type);
         // Text without escapes already consists of the value's bytes.
         if (encoding is null && !member.Contains((byte)'\\') && Utf8.IsValid(member))
             return new(member[1..^1].ToArray(), type);
         return Decode(member, encoding, out var bytes) is { } error ? throw new JsonException(error) : new(bytes, type);
+    }
+
+    /// <summary>
+    /// Extends a member's text over the white space around it. A node writes none of its own, so it is the value's.
+    /// </summary>
+    private static ReadOnlySpan<byte> WithPadding(ReadOnlySpan<byte> member, ReadOnlySpan<byte> holder)
+    {
+        if (!holder.Overlaps(member, out var at)) return member;
+        var start = holder[..at].TrimEnd(Space).Length;
+        return holder[start..^holder[(at + member.Length)..].TrimStart(Space).Length];
     }
 
     /// <summary>Decodes the bytes of a non-JSON value from the "value" member, which holds text or base64.</summary>

@@ -19,12 +19,6 @@ public sealed record FrontEndRules
     public bool WaitsForRoom { get; init; }
 
     /// <summary>
-    /// Whether an expired key that has not been deleted yet also counts as absent for a delete, and for a write that
-    /// requires the key to exist. This costs them an extra read.
-    /// </summary>
-    public bool HidesOverdue { get; init; }
-
-    /// <summary>
     /// Whether strings are treated as plain bytes, as in Redis. Appending to JSON is then allowed, and the result's
     /// media type is inferred from its content.
     /// </summary>

@@ -10,12 +10,6 @@ internal sealed class KeyStates(IReadOnlyList<KeyState> found, UnixTime now)
 {
     private readonly KeyState[] _current = [.. found];
 
-    /// <summary>
-    /// The indexes of the keys whose values were consumed, as by a getdel, and must not stay in their histories; null
-    /// if there are none.
-    /// </summary>
-    private HashSet<int>? _taken;
-
     public KeyState this[int index] => _current[index];
 
     /// <summary>
@@ -24,10 +18,7 @@ internal sealed class KeyStates(IReadOnlyList<KeyState> found, UnixTime now)
     public List<KeyUpdate> Updates =>
     [
         .. _current.Index().Where(key => !ReferenceEquals(key.Item, found[key.Index]))
-            .Select(key => new KeyUpdate(key.Index, key.Item.Value, key.Item.Expiry)
-            {
-                IsTaken = _taken?.Contains(key.Index) is true,
-            }),
+            .Select(key => new KeyUpdate(key.Index, key.Item.Value, key.Item.Expiry)),
     ];
 
     /// <summary>Applies a change to the working state, by the same rules as outside a transaction.</summary>
@@ -41,7 +32,6 @@ internal sealed class KeyStates(IReadOnlyList<KeyState> found, UnixTime now)
             return new WriteResult.ConditionFailed(found[index].Value is null ? null : found[index].Revision);
         var update = ChangeRules.Apply(change.ExpiringFrom(now), entry);
         if (update.Refusal is { } refusal) return refusal;
-        if (change.HistoryLoss == HistoryCut.Taken) (_taken ??= []).Add(index);
         var revision = found[index].Revision + 1;
         _current[index] = before with { Value = update.Value, Revision = revision, Expiry = update.Expiry };
         return new WriteResult.Committed(revision, entry.IsTombstone, update.Number) { Value = update.Returned };

@@ -54,13 +54,12 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
     private byte[]? _exclusive;
 
     /// <summary>
-    /// Whether the string was edited as bytes, and its media type is still to be chosen. That takes a scan of the whole
-    /// string, so it is not done for each edit.
+    /// The string's media type before it was edited as bytes, while its new type is still to be chosen; otherwise null.
+    /// Choosing takes a scan of the whole string, so it is not done for each edit.
     /// </summary>
-    private bool _isUntyped;
+    private string? _formerType;
 
     private bool _isRewritten;
-    private bool _dropsHistory;
 
     /// <summary>The estimated peak memory use of the edited value so far.</summary>
     private long _peakBytes;
@@ -98,6 +97,8 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
 
     internal int Edits { get; private set; }
 
+    private string StringType => Kind == ValueKind.String ? _formerType ?? _value!.ContentType : Value.Binary;
+
     /// <summary>
     /// Called with the number of bytes by which an edit is about to raise the peak memory use. It may throw to abort
     /// all edits.
@@ -114,6 +115,15 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
     public static Value StringOf(ReadOnlyMemory<byte> bytes) =>
         new(bytes, Utf8.IsValid(bytes.Span) ? Value.PlainText : Value.Binary);
 
+    /// <summary>
+    /// Wraps the edited bytes of a string. It keeps a media type that a client chose, unless JSON has become invalid.
+    /// </summary>
+    public static Value StringOf(ReadOnlyMemory<byte> bytes, string formerType) =>
+        formerType is Value.PlainText or Value.Binary
+        || (ChangeRules.IsJson(formerType) && !(Utf8.IsValid(bytes.Span) && ValueJson.IsWellFormed(bytes.Span)))
+            ? StringOf(bytes)
+            : new(bytes, formerType);
+
     /// <summary>Whether the key holds a string with exactly these bytes.</summary>
     public bool Has(byte[] bytes) => String?.Bytes.Span.SequenceEqual(bytes) == true;
 
@@ -124,18 +134,14 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
         Replace(ValueKind.String, value, null);
     }
 
+    /// <summary>Replaces the bytes of the key's string value, and keeps its expiry and media type.</summary>
+    public void Update(ReadOnlyMemory<byte> bytes) => Set(StringOf(bytes, StringType));
+
     public void Delete()
     {
         if (Exists) Replace(ValueKind.None, null, null);
         else _collection = null;
         Expiry = default;
-    }
-
-    /// <summary>Deletes the key and discards its history, as a get-and-delete does.</summary>
-    public void Take()
-    {
-        Delete();
-        _dropsHistory = true;
     }
 
     /// <summary>Adds to the key's integer value.</summary>
@@ -151,9 +157,10 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
         // Appending in place keeps the array exclusive, for the next overwrite.
         if (_exclusive is not null && Bytes.Length + end.Bytes.Length <= limit)
             return new WriteResult.Committed(0, false, Overwrite(Bytes.Length, end.Bytes.Span));
+        var type = StringType;
         var result = Compute(
             AppendOf(new(end.Bytes, Value.Binary)), Is(ValueKind.String) ? new(_value!.Bytes, Value.Binary) : null);
-        _isUntyped |= result is WriteResult.Committed;
+        if (result is WriteResult.Committed) _formerType = type;
         return result;
 
         Change AppendOf(Value value) => OperationTable.Append.NewChange(value: value).LimitedTo(limit);
@@ -164,6 +171,7 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
     public int Overwrite(long offset, ReadOnlySpan<byte> part)
     {
         var before = Bytes;
+        var type = StringType;
         var end = long.CreateSaturating((Int128)offset + part.Length);
         if (engine.RefusalOfLength(caller, Math.Max(before.Length, end)) is { } refusal)
             throw new DraftException(refusal);
@@ -176,7 +184,7 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
         }
         Replace(ValueKind.String, new(bytes.AsMemory(0, length), Value.Binary), null);
         part.CopyTo(bytes.AsSpan((int)offset));
-        (_exclusive, _isUntyped) = (bytes, true);
+        (_exclusive, _formerType) = (bytes, type);
         return length;
     }
 
@@ -199,11 +207,11 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
     /// <returns>An action that undoes all later edits. It may be called only once.</returns>
     public Action Checkpoint()
     {
-        var saved = (Kind, Share(), CopyOfCollection(), _isRewritten, _dropsHistory, Edits, Expiry);
+        var saved = (Kind, Share(), CopyOfCollection(), _isRewritten, Edits, Expiry);
         return () =>
         {
-            (Kind, _value, _collection, _isRewritten, _dropsHistory, Edits, Expiry) = saved;
-            (_exclusive, _isUntyped) = (null, false);
+            (Kind, _value, _collection, _isRewritten, Edits, Expiry) = saved;
+            (_exclusive, _formerType) = (null, null);
         };
     }
 
@@ -218,14 +226,13 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
     {
         if (Edits == 0) return (Change?)null;
         var unchanged = _revision is { } revision ? Condition.At(revision) : Condition.Absent;
-        var options = _dropsHistory ? new() { DropsHistory = true } : ChangeOptions.None;
         // Even a key that was created and deleted again gets a revision, or a WATCH would miss that it has existed.
-        if (!Exists) return new Change(engine.Ids.Next(), null, unchanged) { Options = options };
+        if (!Exists) return new Change(engine.Ids.Next(), null, unchanged);
         if (!_isRewritten) return Expiry.On(Change.Touch(engine.Ids.Next(), 0, _revision!.Value));
         var (bytes, type) = Encoded;
         if (engine.MaxValueBytes(caller) is var limit && bytes.Length > limit)
             return new Refusal.CollectionTooLong(Kind, bytes.Length, limit);
-        return Expiry.On(Change.Set(engine.Ids.Next(), new(bytes, type), unchanged)) with { Options = options };
+        return Expiry.On(Change.Set(engine.Ids.Next(), new(bytes, type), unchanged));
     }
 
     /// <summary>Frees the memory of a copy that is no longer used, but that its callers may still refer to.</summary>
@@ -243,8 +250,8 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
     /// <summary>Returns the value for use outside this copy. Later edits leave it unchanged.</summary>
     private Value? Share()
     {
-        if (_isUntyped) _value = StringOf(_value!.Bytes);
-        (_exclusive, _isUntyped) = (null, false);
+        if (_formerType is { } type) _value = StringOf(_value!.Bytes, type);
+        (_exclusive, _formerType) = (null, null);
         return _value;
     }
 
@@ -287,7 +294,7 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
     {
         GrowTo(value?.Bytes.Length ?? (members * MemberBytes));
         (Kind, _value, _collection, _isRewritten, Edits) = (kind, value, collection, true, Edits + 1);
-        (_exclusive, _isUntyped) = (null, false);
+        (_exclusive, _formerType) = (null, null);
     }
 
     private void GrowTo(long bytes)

@@ -77,8 +77,7 @@ public static class Queues
     private static async ValueTask<Result<Taken?>> DeleteAsync(
         StoreEngine engine, Caller caller, ListedKey listed, CancellationToken cancellation)
     {
-        var options = new ChangeOptions { DropsHistory = true };
-        var delete = Change.Delete(engine.Ids.Next(), listed.Entry.Revision) with { Options = options };
+        var delete = Change.Delete(engine.Ids.Next(), listed.Entry.Revision);
         var ended = await engine.ChangeAsync(caller, listed.Key, delete, cancellation);
         if (ended.Value is WriteResult.Unknown)
         {
@@ -108,7 +107,7 @@ public static class Queues
             isGone = listed is { } wanted ? states[1].Found?.Revision != wanted.Entry.Revision : onlyIfRepeat;
             return new(isGone
                 ? TransactionDecision.None
-                : new([.. keys.Select((_, i) => new KeyUpdate(i, null) { IsTaken = true })], ReceiptOf(listed)));
+                : new([.. keys.Select((_, i) => new KeyUpdate(i, null))], ReceiptOf(listed)));
         })
         {
             Identity = (idempotency with { Text = Receipts + hash, KeepsReceipt = false }).IdentifyTransaction(1),

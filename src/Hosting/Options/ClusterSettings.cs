@@ -29,11 +29,6 @@ public sealed record ClusterSettings(
     /// <summary>Whether the Redis port keeps a connection's commands in order only if they use the same key.</summary>
     public bool RedisOrdersByKey { get; init; }
 
-    /// <summary>
-    /// Whether the Redis port refuses a command or transaction that is too large to be atomic, instead of splitting it.
-    /// </summary>
-    public bool RedisRefusesOversize { get; init; }
-
     /// <exception cref="StartException">
     /// The file cannot be read, or has an invalid value.
     /// </exception>
@@ -67,7 +62,6 @@ public sealed record ClusterSettings(
         {
             Backup = backup ?? new(),
             RedisOrdersByKey = "key".Equals(given.Text("redisOrder"), StringComparison.OrdinalIgnoreCase),
-            RedisRefusesOversize = "refuse".Equals(given.Text("redisOversize"), StringComparison.OrdinalIgnoreCase),
         };
     }
 

@@ -43,7 +43,6 @@ public sealed class OptionTable(object? limits = null)
         new("hosts", OptionKind.List, "host names", ""),
         new("redis", OptionKind.Text, "a host and a port", "no Redis port"),
         new("redisOrder", OptionKind.Text, "connection, key", "connection") { Words = ["connection", "key"] },
-        new("redisOversize", OptionKind.Text, "split, refuse", "split") { Words = ["split", "refuse"] },
         .. Section("tls", new ClusterTls()),
         new("membership", OptionKind.Text, "quorum, none, or a database", "quorum")
         {

@@ -81,7 +81,7 @@ internal sealed partial class EnvironmentVariables(OptionTable table, OptionProb
         var given = new Dictionary<NodeOption, Setting>();
         foreach (var (name, text) in variables.OrderBy(variable => variable.Key, StringComparer.Ordinal))
         {
-            if (text.Length == 0 || IsOfService(name, text)) continue;
+            if (text.Length == 0 || IsOfClient(name) || IsOfService(name, text)) continue;
             if (!_known.TryGetValue(name, out var option))
                 problems.Add($"the variable {name} is unknown: the closest is {Spelling.Closest(name, _known.Keys)}");
             else if (ValueOf(name, text, option) is not { } value) continue;
@@ -104,6 +104,9 @@ internal sealed partial class EnvironmentVariables(OptionTable table, OptionProb
             return null;
         }
     }
+
+    /// <summary>Whether a variable is in a .NET client's configuration section, such as OrleansKv__Nodes.</summary>
+    private static bool IsOfClient(string name) => name.StartsWith("OrleansKv__", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>
     /// Whether a variable is one that Kubernetes adds to every container for a service named orleanskv or

@@ -18,11 +18,6 @@ internal static partial class Log
         + " docs/redis.md. Further refusals of it are only counted")]
     public static partial void Refused(ILogger log, string command, IPAddress? address, string library);
 
-    [LoggerMessage(283, LogLevel.Warning,
-        "The Redis port carried out {Command} from {Address} ({Library}) in several steps, because it could not be one"
-        + " transaction. It was not atomic: see docs/redis.md, Transactions. Further cases are only counted")]
-    public static partial void Split(ILogger log, string command, IPAddress? address, string library);
-
     [LoggerMessage(284, LogLevel.Warning,
         "The Redis port disconnected the subscriber at {Address}, because {Reason}. It may have missed messages")]
     public static partial void SubscriberDropped(ILogger log, EndPoint? address, string reason);

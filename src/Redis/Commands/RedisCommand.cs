@@ -119,10 +119,7 @@ internal sealed record RedisCommand(string Name, int Arity, Role Role, KeyPlaces
         Func<RedisCall, KeyDraft[], RespReply> handler) =>
         View(name, arity, keys, handler) with { Role = Role.Write };
 
-    /// <summary>
-    /// Defines a command such as MSET that treats each key independently, and can be split if it is too large for one
-    /// transaction.
-    /// </summary>
+    /// <summary>Defines a command such as MSET that applies the same step to each of its keys.</summary>
     public static RedisCommand Each(
         string name, int arity, Role role, Func<RedisCall, int, KeyStep> step,
         Func<List<RespReply>, RespReply> combine) =>

@@ -199,7 +199,11 @@ public sealed class NodeStore : INodeStore
     private ReadResult ReadOwnReplica(Key key)
     {
         if (_cluster.Refusals.NotServing is { } outside) return new ReadResult.Unavailable(outside.Reason);
-        return _replica.TryRead(_ => _replica.ReadLocal(key)?.ToLocalAnswer() ?? new ReadResult.Absent()) ?? DiskFailed;
+        return _replica.TryRead(_ => _replica.ReadLocal(key) is { } hint && !HasExpired(hint)
+            ? hint.ToLocalAnswer()
+            : new ReadResult.Absent()) ?? DiskFailed;
+
+        bool HasExpired(EntryHint hint) => hint.ExpiresAt != 0 && hint.IsOverdue(_cluster.StoreTime.Median.Earliest);
     }
 
     private async ValueTask<WriteResult> ClearAsync(

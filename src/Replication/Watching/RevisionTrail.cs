@@ -124,7 +124,7 @@ internal sealed class RevisionTrail
         HistoryCut.Age => "The revisions are older than the policy of the key allows.",
         HistoryCut.Size => "The revisions did not fit into the 1 MiB that a key may hold.",
         HistoryCut.Purge => "The history of the key was purged.",
-        HistoryCut.Taken => "The key was deleted by a getdel or a take, which keep no value.",
+        HistoryCut.Taken => "The key was deleted by a getdel or a take, which kept no value before release 2.0.",
         HistoryCut.FullDisk => "The key was deleted while the disks were full.",
         _ => "No history policy covered the key.",
     };

@@ -55,13 +55,6 @@ public class Diagnoses
     }
 
     [Fact]
-    public void Split_Redis_commands_are_named() => Assert.EndsWith(
-        "could not be one transaction: MULTI (3).",
-        Assert.Single(Find(
-            Healthy("A") with { SplitRedisCommands = new Dictionary<string, long> { ["MULTI"] = 3 } },
-            Healthy("B") with { SplitRedisCommands = new Dictionary<string, long>() }, Healthy("C"))).Problem);
-
-    [Fact]
     public void Backups_that_fail_or_have_stopped_are_named()
     {
         Check(node => node with { Backup = new(Now, false, new(60, Now, "no room")) }, "A failed: no room", "retries");

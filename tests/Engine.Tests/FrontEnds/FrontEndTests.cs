@@ -31,7 +31,8 @@ public sealed class FrontEndTests(FrontEndNode node)
             if (name == "Redis" && operation is Append(_, var end, _) && given.Result is not WriteResult.TooLong)
             {
                 byte[] joined = [.. (given.Before?.Bytes ?? default).Span, .. end.Bytes.Span];
-                expected = (FrontEnd.Number(joined.Length), KeyDraft.StringOf(joined));
+                var type = given.Before?.ContentType ?? Value.Binary;
+                expected = (FrontEnd.Number(joined.Length), KeyDraft.StringOf(joined, type));
             }
             Assert.Equal((given.Name, expected), (given.Name, await RunAsync(name, operation, given.Before)));
         }
@@ -92,32 +93,53 @@ public sealed class FrontEndTests(FrontEndNode node)
         }
     }
 
+    [Theory, InlineData("HTTP"), InlineData("Orleans"), InlineData("embedded")]
+    public async Task The_white_space_around_JSON_is_stored_and_returned(string name)
+    {
+        var client = ((ClientFrontEnd)node.Open(name)).Client;
+        var padded = new Value("  {\"a\": 1}\n"u8.ToArray(), Value.Json);
+        await client.SetAsync("padded/set", padded);
+        await client.BatchAsync([new Set("padded/batch", padded)]);
+        var pushed = await client.PushAsync("padded/queue/", padded);
+        foreach (var key in new[] { "padded/set", "padded/batch", pushed })
+        {
+            Assert.Equal(padded, (await ReadAsync(name, key))?.Value);
+            Assert.Equal(padded, (await client.TakeAsync(new() { Prefix = key }))?.Value);
+        }
+    }
+
     [Theory, MemberData(nameof(FrontEnds))]
-    public async Task An_overdue_key_is_absent_to_whatever_reads_or_keeps_its_value(string name)
+    public async Task An_overdue_key_is_absent_to_every_operation(string name)
     {
         (BatchOperation, string)[] cases =
         [
             (new Get("k"), FrontEnd.Unmet), (new GetAndDelete("k"), FrontEnd.Unmet),
             (new Increment("k"), FrontEnd.Number(1)),
             (new Append("k", Text), FrontEnd.Number(1)), (new Touch("k", TimeSpan.FromHours(1)), FrontEnd.Unmet),
-            (new Set("k", Text, IfAbsent), FrontEnd.Done),
+            (new Set("k", Text, IfAbsent), FrontEnd.Done), (new Set("k", Text, IfExists), FrontEnd.Unmet),
+            (new Delete("k"), FrontEnd.Unmet),
         ];
         foreach (var (operation, outcome) in cases)
             Assert.Equal((operation, outcome), (operation, (await RunAsync(name, operation, Text, true)).Outcome));
     }
 
-    /// <summary>The replica deletes the key within half a second, so one attempt may come too late to see it.</summary>
-    [Theory, MemberData(nameof(FrontEnds))]
-    public async Task Only_the_Redis_port_and_kv_upd_hide_it_from_a_delete_or_an_update(string name)
+    [Fact]
+    public async Task An_expiry_gets_its_own_revision_and_ends_the_one_before()
     {
-        foreach (var operation in new BatchOperation[] { new Delete("k"), new Set("k", Text, IfExists) })
-            if (name == "Redis" || (name == "kv" && operation is Set)) // 'kv upd' reads the key first
-                for (var i = 0; i < 5; i++)
-                    Assert.Equal((FrontEnd.Unmet, null), await RunAsync(name, operation, Text, isOverdue: true));
-            else
-                await Poll.UntilAsync(
-                    "it finds the key",
-                    async () => (await RunAsync(name, operation, Text, true)).Outcome == FrontEnd.Done);
+        var (store, key) = (node.Store.Inner, Key.From("expiring"));
+        for (var i = 0; i < 5; i++)
+        {
+            var first = await PutAsync(default, expiresAt: 1000);
+            Assert.Null((await store.GetAsync(key, Consistency.Local, default) as ReadResult.Found)?.ExpiresAt);
+            Assert.Equal(new WriteResult.ConditionFailed(null), await PutAsync(Condition.At(RevisionOf(first))));
+            var second = RevisionOf(await PutAsync(default, expiresAt: 1000));
+            Assert.Equal(new WriteResult.Committed(second + 2, true), await PutAsync(default));
+        }
+
+        ValueTask<WriteResult> PutAsync(Condition condition, long expiresAt = 0) =>
+            store.ChangeAsync(key, Change.Set(node.Engine.Ids.Next(), Text, condition, expiresAt), default);
+
+        static long RevisionOf(WriteResult result) => Assert.IsType<WriteResult.Committed>(result).Revision;
     }
 
     [Theory, MemberData(nameof(FrontEnds))]

@@ -69,7 +69,9 @@ public sealed class SequenceFrontEndTests(FrontEndNode node)
         foreach (var key in own.Append(null)) Assert.Equal(key, (await client.TakeAsync(range))?.Key);
         foreach (var other in others)
             Assert.Equal(SequenceKeys.KeyAt(other, 1), (await client.TakeAsync(new() { Prefix = other }))?.Key);
-        Assert.NotNull(await client.TakeAsync(new() { Prefix = q })); // a range that is no sequence has them all
+        Assert.Null(await client.TakeAsync(new() { Prefix = q })); // nothing was ever pushed to this prefix
+        Assert.NotNull(await client.TakeAsync(new() { Prefix = $"{q}1-dead" }));
+        Assert.NotNull(await client.TakeAsync(new() { Prefix = $"nested/{name}/" })); // a folder has them all
     }
 
     [Theory, InlineData(0), InlineData(1)]

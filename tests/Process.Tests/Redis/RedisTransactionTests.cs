@@ -27,7 +27,7 @@ public sealed class RedisTransactionTests(ITestOutputHelper output) : ClusterTes
         var cluster = await StartAsync(NewCluster(hasSilos: false, timing: DefaultTiming));
         await KeepsOrderAsync();
         await WatchesAbsentKeysAsync();
-        await OverwritesLargeValuesAtomicallyAsync(cluster);
+        await OverwritesLargeValuesAtomicallyAsync();
         await PublishesAsync(cluster);
         await KillAsync(cluster, kills: 1);
     }
@@ -105,7 +105,7 @@ public sealed class RedisTransactionTests(ITestOutputHelper output) : ClusterTes
     }
 
     /// <summary>The old values are more than one reply may hold.</summary>
-    private async Task OverwritesLargeValuesAtomicallyAsync(LocalCluster cluster)
+    private async Task OverwritesLargeValuesAtomicallyAsync()
     {
         using var client = await RespClient.ConnectAsync(_ports[0]);
         string[] keys = [.. Enumerable.Range(0, 15).Select(i => $"large{i}")];
@@ -116,7 +116,6 @@ public sealed class RedisTransactionTests(ITestOutputHelper output) : ClusterTes
             foreach (var key in keys) await SucceedAsync($"SETRANGE {key} 999999 x");
             await SucceedAsync(commands);
         }
-        Assert.Contains("\"splitRedisCommands\":{}", (await cluster.A.Client.GetAsync("/_/cluster")).Body);
 
         Task SucceedAsync(params string[] commands) =>
             Poll.UntilAsync($"{commands[0]} succeeds", async () => !(await client.AskAsync(commands)).Contains('-'));

@@ -40,7 +40,7 @@ async function keyv() {
   const store = new Keyv(new KeyvRedis(urls[0]));
   await store.setMany([{ key: 'one', value: 1 }, { key: 'two', value: 2, ttl: 3600000 }]);
   assert.deepEqual(await store.getMany(['one', 'two']), [1, 2]);
-  const many = Array.from({ length: 300 }, (_, i) => `k${i}`); // more than a transaction takes
+  const many = Array.from({ length: 300 }, (_, i) => `k${i}`);
   await store.setMany(many.map(key => ({ key, value: key })));
   assert.deepEqual(await store.getMany(many), many);
   await store.deleteMany(many);

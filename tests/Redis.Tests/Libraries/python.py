@@ -37,7 +37,7 @@ settings.configure(CACHES={
 for cache in caches["default"], caches[urls[1]]:
     cache.set_many({"n": 0, "list": [1, 2]}, 3600)
     assert cache.get_many(["n", "list"]) == {"n": 0, "list": [1, 2]}
-    many = {f"k{i}": i for i in range(300)}  # more than a transaction takes
+    many = {f"k{i}": i for i in range(300)}
     cache.set_many(many, 3600)
     assert cache.get_many(many) == many
     cache.delete_many(many)

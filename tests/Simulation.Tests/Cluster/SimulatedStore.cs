@@ -12,11 +12,10 @@ internal sealed class SimulatedStore(World world, Life life)
 {
     public void Change(Key key, Change change, long deadline, Action<WriteResult> done)
     {
-        var timed = change.BuildsOnValue ? change with { AsOf = life.WallClock } : change;
+        var timed = change with { AsOf = life.WallClock };
         Propose(key, timed, deadline, (result, entry) =>
         {
-            if (result is WriteResult.ConditionFailed && entry is not null
-                && new ChangeAttempt(timed).BuildsOnOverdueValue(entry))
+            if (result is WriteResult.ConditionFailed && entry is not null && entry.IsOverdue(timed.AsOf))
                 Expire(key, entry, deadline, _ => Change(key, change, deadline, done));
             else if (result.MetOverdue()) Change(key, change, deadline, done);
             else done(result);
@@ -55,8 +54,9 @@ internal sealed class SimulatedStore(World world, Life life)
 
     private void Expire(Key key, Entry entry, long deadline, Action<ReadResult> done)
     {
+        // The delete carries no time, so it finds the value.
         var change = OrleansKv.Change.Delete(world.NewId(), entry.Revision);
-        Change(key, change, deadline, result =>
+        Propose(key, change, deadline, (result, _) =>
         {
             if (result is WriteResult.Committed) done(new ReadResult.Absent());
             else if (result is WriteResult.ConditionFailed && world.Now < deadline) Get(key, deadline, done);

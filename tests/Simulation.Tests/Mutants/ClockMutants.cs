@@ -31,10 +31,10 @@ internal static class ClockMutants
             new Edit(typeof(KeyOperations), "ChangeAsync", "new(cluster.StoreTime.Median.Earliest)",
                 "new(cluster.StoreTime.OwnUnixNow)"),
             new Edit(
-                typeof(Batch), "Decide", "if (!change.Condition.Holds(Entry))",
+                typeof(Batch), "Decide", "if (attempt.FindsOverdue(Entry))",
                 """
-                if (attempt.BuildsOnOverdueValue(Entry)) Entry = Entry with { Value = null, ExpiresAt = 0 };
-                if (!change.Condition.Holds(Entry))
+                if (attempt.FindsOverdue(Entry)) Entry = Entry with { Value = null, ExpiresAt = 0 };
+                if (attempt.FindsOverdue(Entry))
                 """))
         {
             Theme = "clocks",

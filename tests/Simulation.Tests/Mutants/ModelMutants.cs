@@ -63,7 +63,10 @@ internal static class ModelMutants
         Seen("values expire early among transactions", "transaction-leases",
             new Edit(typeof(StoreTime), "IsDue", "Median.Earliest", "Median.Earliest + 60_000")),
         Seen("a change builds on an overdue value", "overdue",
-            new Edit(typeof(Batch), "Decide", "attempt.BuildsOnOverdueValue(Entry)", "Entry.Revision < 0")),
+            new Edit(typeof(Batch), "Decide", "attempt.FindsOverdue(Entry)", "Entry.Revision < 0")),
+        Seen("a put replaces an overdue value", "overdue", new Edit(
+            typeof(Batch), "Decide", "attempt.FindsOverdue(Entry)",
+            "attempt.FindsOverdue(Entry) && (change.Kind != ChangeKind.Write || !change.Condition.Holds(Entry))")),
         Seen("an overdue value keeps a key from being created", "overdue", new Edit(
             typeof(KeyOperations), "ChangeAsync", "if (OverdueEntry(proposed)",
             "if (change.Condition.Kind == ConditionKind.Absent) return result; if (OverdueEntry(proposed)")),

@@ -32,7 +32,10 @@ internal static class ReplicationMutants
         .. AgingMutants.All,
         .. ModelMutants.All,
         Rare("a condition fails on an overdue value that its batch removes", "ACreateMeetsAnOverdueValue",
-            new(typeof(Batch), "Decide", "attempt.FindsOverdue(Entry)", "false")),
+            new(typeof(Batch), "Decide", "IsOverdue = true", "IsOverdue = false")),
+        Rare("a reader's clock expires a value by itself", "AReadMeetsAnOverdueValue", new(
+            typeof(KeyOperations), "ResultOrExpireAsync", "return await ExpireAsync(key, entry, deadline) switch",
+            "return (await Task.FromResult<WriteResult>(new WriteResult.Committed(0, false))) switch")),
         Rare("the age of a retry has no slack", "ARetryIsSlow",
             new(typeof(RetryLogCopy), "WithSentAfter", "+ AgeSlack", "")),
         Rare("a repeat whose id is not found is applied", "ARetryIsSlow",
@@ -97,9 +100,6 @@ internal static class ReplicationMutants
         new("a change knows no deadline", 50, new Edit(
             typeof(KeyOperations), "ChangeAsync", "ProposeAsync(key, attempt, deadline)",
             "ProposeAsync(key, attempt, new(deadline.Milliseconds + 3000))")),
-        new("a reader's clock expires a value by itself", 200, new Edit(
-            typeof(KeyOperations), "ResultOrExpireAsync", "return await ExpireAsync(key, entry, deadline) switch",
-            "return (await Task.FromResult<WriteResult>(new WriteResult.Committed(0, false))) switch")),
         new("a promise reports the floor only for an absent key", 200, new Edit(
             typeof(Acceptor), "OnPrepare", "Math.Max(row?.Entry?.HighestRevision ?? 0, state.Floor.Revision)",
             "row?.Entry?.Revision ?? state.Floor.Revision"))

@@ -12,7 +12,7 @@ internal static class RareScenarios
     {
         ABlankErasesADeletion, ARetryIsSlow, CatchUpIsInterrupted, AFetchIsInterrupted, ARepairIsInterrupted,
         AClearIsMissed, AClearIsRepeated, ANewDiskIsSlowToReport, TheComparingNodeIsDamaged,
-        ACreateMeetsAnOverdueValue, AnOldAcceptIsChosenAfterAWatchBegins,
+        ACreateMeetsAnOverdueValue, AReadMeetsAnOverdueValue, AnOldAcceptIsChosenAfterAWatchBegins,
     }.ToDictionary(scenario => scenario.Method.Name);
 
     /// <returns>Null if the scenario ends as it must.</returns>
@@ -72,18 +72,32 @@ internal static class RareScenarios
         void Send(Change change) => s.Do(s.A, host => host.Store.ChangeAsync(s.X, change, default).AsTask());
     }
 
-    /// <summary>A delete shares the batch of the create, so that batch ends without the value (rule R25).</summary>
+    /// <summary>An expiry shares the batch of the create, so that batch ends without the value (rule R25).</summary>
     private static void ACreateMeetsAnOverdueValue(TransactionScript s)
     {
-        Change[] changes =
-        [
-            s.World.NewPut() with { ExpiresAt = 1 },
-            s.World.NewPut() with { Condition = Condition.Absent },
-            Change.Delete(s.World.NewId()),
-        ];
-        var results = s.Do(s.A, host => Task.WhenAll(
-            changes.Select(change => host.Operations.Keys.ChangeAsync(s.X, change, host.Cluster.Clock.Deadline))));
-        Expect(true, results[1] is WriteResult.Committed, $"the create ends as {results[1]}");
+        // Like an expiry, bulk changes bypass the key's grain, so the three operations keep their order.
+        var put = s.World.NewPut() with { ExpiresAt = 1, Options = ChangeOptions.Bulk };
+        var create = s.World.NewPut() with { Condition = Condition.Absent, Options = ChangeOptions.Bulk };
+        var result = s.Do(s.A, async host =>
+        {
+            var (keys, deadline) = (host.Operations.Keys, host.Cluster.Clock.Deadline);
+            // This fills the node's caches, so that no change waits for the retry log.
+            await keys.ChangeAsync(s.Y, s.World.NewPut(), deadline);
+            _ = keys.ChangeAsync(s.X, put, deadline);
+            var created = keys.ChangeAsync(s.X, create, deadline);
+            _ = keys.StepAsync(s.X, new ValueExpiry(s.World.NewId(), new(1)), deadline);
+            return await created;
+        });
+        Expect(true, result is WriteResult.Committed, $"the create ends as {result}");
+    }
+
+    /// <summary>A slower clock could show the value again, unless its tombstone is chosen first (rule R25).</summary>
+    private static void AReadMeetsAnOverdueValue(TransactionScript s)
+    {
+        var put = s.World.NewPut() with { ExpiresAt = 1 };
+        s.Do(s.A, host => host.Store.ChangeAsync(s.X, put, default).AsTask());
+        Expect(true, s.Read(s.X) is ReadResult.Absent, "the key is absent");
+        Expect(true, s.Chosen(s.X).IsExpiry, "its expiry is chosen");
     }
 
     /// <summary>Its own copy is the first that it compares, and no other node compares after it (rule R54).</summary>

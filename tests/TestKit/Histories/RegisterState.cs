@@ -60,13 +60,11 @@ public readonly record struct RegisterState(int Value, long Revision, bool IsExa
     }
 
     /// <summary>
-    /// An overdue value fails no condition, and no change builds on it. A put or a delete may still find it, also with
-    /// <c>If-Match</c> (docs/changes.md, Where the interfaces differ). Unanswered changes are exempt, because the
-    /// search lets equal ones stand in for each other, whenever they were sent.
+    /// No change finds an overdue value. Unanswered changes are exempt, because the search lets equal ones stand in for
+    /// each other, whenever they were sent.
     /// </summary>
     private static bool MustMissOverdueValue(Operation change) =>
-        change is { Outcome: Outcome.ConditionFailed }
-            or { Outcome: Outcome.Committed, Kind: not (OperationKind.Put or OperationKind.Delete) };
+        change.Outcome is Outcome.ConditionFailed or Outcome.Committed;
 
     private RegisterState? Find(Operation read)
     {

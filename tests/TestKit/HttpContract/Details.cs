@@ -15,11 +15,10 @@ public static class Details
         yield return new("PUT", "/ct/q", 201, "{...") { Body = "5" };
         string[] taken =
         [
-            "GET /ct/q?raw&nonsense=1&nonsense=2", "PUT /ct/q?ttl=60&nonsense", "PUT /ct/q?ttl=none",
+            "GET /ct/q?raw&_=1&_=2", "PUT /ct/q?ttl=60&_", "PUT /ct/q?ttl=none",
             "POST /ct/q?op=increment&by=-1", "POST /ct/q?op=increment&by=%2B1",
             "POST /ct/q?op=increment&by=01",
             "POST /ct/q?op=touch&ttl=1000.5", "POST /ct/q?op=touch&ttl=010", "GET /_/keys?limit=010",
-            "GET /_/keys?Limit=0",
         ];
         foreach (var request in taken) yield return Of(request, 200, "...") with { Body = Five(request) };
         string[] refused =
@@ -31,6 +30,7 @@ public static class Details
             "POST /ct/q?op=increment&by=1&by=2", "POST /ct/q?op=increment&by=",
             "POST /ct/q?op=increment&by=+1", "POST /ct/q?op=increment&by=1.0",
             "POST /ct/q?op=increment&by=9223372036854775808", "POST /ct/q?op=touch&ttl=None",
+            "GET /ct/q?raw&nonsense=1", "PUT /ct/q?ttl=60&nonsense", "GET /_/keys?Limit=1",
             "GET /_/keys?limit=0", "GET /_/keys?limit=1001", "GET /_/keys?limit=%2B5",
             "GET /_/keys?limit=5.0", "GET /_/keys?limit=", "GET /_/keys?prefix=a&prefix=b",
             "GET /_/key?name=a&name=b", "GET /_/key?name=", "GET /_/key", "POST /clear?prefix=ct/",
@@ -52,7 +52,7 @@ public static class Details
     private static IEnumerable<Row> Bodies() =>
     [
         new("PUT", "/ct/body", 201, "{...") { Body = """{"value":1}""", Type = Json },
-        new("GET", "/ct/body", 200, """{"key":"ct/body","value":1,"revision":@r}""") { Body = "x" },
+        new("GET", "/ct/body", 400, Problem("bad-request")) { Body = "x" },
         new("POST", "/ct/body?op=increment", 400, Problem("bad-request")) { Body = "by=5" },
         new("POST", "/ct/body?op=touch&ttl=9", 400, Problem("bad-request")) { Body = "{}", Type = Json },
         new("POST", "/ct/body?op=increment", 200, """{"key":"ct/body","value":2,"revision":@r}""")
@@ -60,7 +60,8 @@ public static class Details
         new("POST", "/clear", 400, Problem("bad-request")) { Body = """{"prefix":"ct/"}""", Type = Json },
         new("PUT", "/ct/body", 200, "{...") { Body = """{"value":1,"ttl":900}""", Type = Json },
         new("PUT", "/ct/body", 200, "{...") { Body = "1", Headers = ["Ttl: 900"] },
-        new("DELETE", "/ct/body", 204, "") { Body = "x" },
+        new("DELETE", "/ct/body", 400, Problem("bad-request")) { Body = "x" },
+        new("DELETE", "/ct/body", 204, "") { Body = "" },
     ];
 
     /// <summary>Conditions of reads, and HEAD.</summary>

@@ -77,7 +77,7 @@ internal sealed class CommandRun(RedisCall[] calls, ScriptLimits limits)
             return await _node.Editor.EditAsync(
                 _caller, key, draft => Apply([draft], []), _written.Count > 0, isSlow: sharing == Sharing.Alone);
         HashSet<int> written = [.. _keys.Index().Where(one => _written.Contains(one.Item)).Select(one => one.Index)];
-        // These commands would be split for the size of old values, although their replies need not contain them.
+        // The size of old values must not fail these commands, because their replies need not contain them.
         var limitsItsAnswer = calls is [{ Queued: not null } or { Command.Combine: not null, Writes: true }];
         return await engine.EditTogetherAsync(_caller, _keys, written, (drafts, versions) =>
         {

@@ -35,7 +35,6 @@ internal sealed class OrderedCommands(
     private readonly Lock _gate = new();
     private readonly List<RedisCall> _waiting = [];
     private bool _isRunning;
-    private volatile bool _isStopped;
     private int _penalty;
     private int _oneByOne;
 
@@ -57,9 +56,6 @@ internal sealed class OrderedCommands(
         }
         return RunAllAsync();
     }
-
-    /// <summary>Starts no further commands. Those still waiting get no reply.</summary>
-    public void Stop() => _isStopped = true;
 
     /// <summary>
     /// Whether a command can share a transaction with the first of a run. An EXEC with watched keys cannot, because it
@@ -107,7 +103,7 @@ internal sealed class OrderedCommands(
     {
         lock (_gate)
         {
-            if (!(_isRunning = _waiting.Count > 0 && !_isStopped)) return null;
+            if (!(_isRunning = _waiting.Count > 0)) return null;
             var length = ChannelCommands.Publishes(_waiting[0])
                 ? _waiting.Take(RedisLimits.Window).TakeWhile(ChannelCommands.Publishes).Count()
                 : _waiting.Count >= ShortestRun && _oneByOne == 0 && LengthOfRun() is >= ShortestRun and var joined

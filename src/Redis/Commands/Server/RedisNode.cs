@@ -20,9 +20,6 @@ public sealed record RedisHosting(Func<long> Now, Func<ConnectionContext, Action
 
     /// <summary>Whether a new connection keeps the order only of commands on the same key.</summary>
     public bool OrdersByKey { get; init; }
-
-    /// <summary>Whether a command or MULTI that is too large for one transaction is refused instead of split.</summary>
-    public bool RefusesOversize { get; init; }
 }
 
 /// <summary>What all connections of a node share.</summary>
@@ -35,7 +32,7 @@ internal sealed class RedisNode(
     /// refused, expired keys are hidden, and media types are ignored.
     /// </summary>
     public static readonly FrontEndRules Rules =
-        new() { HasNodeLimits = true, WaitsForRoom = true, HidesOverdue = true, IgnoresMediaTypes = true };
+        new() { HasNodeLimits = true, WaitsForRoom = true, IgnoresMediaTypes = true };
 
     public StoreEngine Engine => engine;
 

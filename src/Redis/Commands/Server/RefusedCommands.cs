@@ -1,13 +1,11 @@
-using System.Collections.Concurrent;
-using System.Collections.Immutable;
 using System.Diagnostics.Metrics;
 using Microsoft.Extensions.Logging;
 
 namespace OrleansKv.Redis.Commands;
 
 /// <summary>
-/// The commands that Redis would have carried out and this node has refused, and those that it has split into several
-/// steps. Libraries swallow such errors, and no reply shows a split, so the operator must be able to see them.
+/// The commands that Redis would have carried out and this node has refused. Libraries swallow such errors, so the
+/// operator must be able to see them.
 /// </summary>
 public sealed class RefusedCommands(ILoggerFactory logs)
 {
@@ -21,7 +19,6 @@ public sealed class RefusedCommands(ILoggerFactory logs)
 
     private readonly Lock _gate = new();
     private readonly SortedDictionary<string, long> _counts = new(StringComparer.Ordinal);
-    private readonly ConcurrentDictionary<string, long> _splits = new(StringComparer.Ordinal);
     private readonly ILogger _log = logs.CreateLogger("OrleansKv.Redis");
 
     /// <summary>The number of refused commands by name, since the start of the process.</summary>
@@ -33,26 +30,9 @@ public sealed class RefusedCommands(ILoggerFactory logs)
         }
     }
 
-    /// <summary>
-    /// The number of commands that ran in several steps instead of atomically, by name, since the start of the process.
-    /// </summary>
-    public IReadOnlyDictionary<string, long> Splits => _splits.ToImmutableSortedDictionary(StringComparer.Ordinal);
-
-    public void Measure(Meter meter)
-    {
-        meter.CreateObservableCounter(
-            "orleanskv.redis.refused", () => ByCommand(Counts), "{command}",
-            "Commands of Redis that this node does not support, by name.");
-        meter.CreateObservableCounter(
-            "orleanskv.redis.split", () => ByCommand(Splits), "{command}",
-            "Commands of Redis that were carried out in several steps, and not atomically, by name.");
-    }
-
-    internal void NoteSplit(string name, RedisSession session)
-    {
-        if (_splits.AddOrUpdate(name, 1, (_, count) => count + 1) == 1)
-            Log.Split(_log, name, session.Address, session.Library ?? Unnamed);
-    }
+    public void Measure(Meter meter) => meter.CreateObservableCounter(
+        "orleanskv.redis.refused", () => ByCommand(Counts), "{command}",
+        "Commands of Redis that this node does not support, by name.");
 
     internal void Note(string name, RedisSession session)
     {

@@ -13,8 +13,7 @@ internal static class AssignCommands
         Edit("setex", 4, call => Set(call, call.Value(3), new(Expiry: ExpiryOf(call, 2, "EX")))),
         Edit("psetex", 4, call => Set(call, call.Value(3), new(Expiry: ExpiryOf(call, 2, "PX")))),
         Edit("setnx", 3, call => Set(call, call.Value(2), new("NX"), isSet => isSet)),
-        Edit("upd", 3, call => Set(call, call.Value(2), new("XX"), isSet =>
-            isSet ? RespReply.Ok : CommandException.NoSuchKey.Reply)),
+        Edit("upd", 3, Update),
         Each("mset", -3, Role.Write, (call, i) => Set(call, call.Value(2 + (2 * i)), default), _ => RespReply.Ok) with
         {
             Keys = KeyPlaces.Pairs,
@@ -42,6 +41,17 @@ internal static class AssignCommands
             Shortcut = options.Expiry.On(Change.Set(call.Node.Engine.Ids.Next(), value, condition)),
             Reply = result => replyOf(result is WriteResult.Committed),
         };
+    }
+
+    private static KeyStep Update(RedisCall call)
+    {
+        var value = call.Value(2);
+        return new(key =>
+        {
+            if (!key.Exists) throw CommandException.NoSuchKey;
+            key.Update(value.Bytes);
+            return RespReply.Ok;
+        });
     }
 
     private static bool TrySet(KeyDraft key, Value value, Options options)

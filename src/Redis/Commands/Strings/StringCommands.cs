@@ -29,7 +29,7 @@ internal static class StringCommands
             : throw new CommandException("ERR decrement would overflow"))),
         Edit("incrbyfloat", 3, (call, key) =>
         {
-            key.Set(KeyDraft.StringOf(Sum(key.String?.Bytes.ToArray(), call[2])));
+            key.Update(Sum(key.String?.Bytes.ToArray(), call[2]));
             return RespReply.Bulk(key.String);
         }),
     ];
@@ -68,7 +68,7 @@ internal static class StringCommands
     private static RespReply GetAndDelete(RedisCall call, KeyDraft key)
     {
         var value = call.Afford(RespReply.Bulk(key.String));
-        if (key.Exists) key.Take();
+        if (key.Exists) key.Delete();
         return value;
     }
 

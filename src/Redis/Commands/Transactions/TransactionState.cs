@@ -75,7 +75,8 @@ internal sealed class TransactionState(RedisNode node)
         CommandException.NotSupported("WATCH in another database", Databases.AreApart);
 
     public static CommandException TooLarge(string why) =>
-        new($"EXECABORT Transaction discarded because of: {why} A pipeline without MULTI has no such limit.")
+        new($"EXECABORT Transaction discarded because of: {why} A pipeline without MULTI has no such limit: in "
+            + "redis-py, use pipeline(transaction=False).")
         {
             Refused = "MULTI beyond its limits",
         };

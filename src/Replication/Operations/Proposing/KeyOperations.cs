@@ -7,7 +7,7 @@ namespace OrleansKv.Replication.Operations.Proposing;
 /// <summary>
 /// Changes and reads single keys at this node, whichever node owns them. A proposer stamps no times and reads no
 /// other keys, so this class supplies the time, the history policy and the retry log, and deletes an expired value
-/// before anything builds on it.
+/// before anything changes it.
 /// </summary>
 public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
 {
@@ -68,8 +68,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
             attempt = cluster.RetryLog.WithoutDoubtfulDate(attempt);
 
             // Expiry is judged by the earliest possible time, so that a fast clock ends no value early (rule R19).
-            if (change.BuildsOnValue || change.Condition.Kind != ConditionKind.Always)
-                attempt = attempt with { ProposedAt = new(cluster.StoreTime.Median.Earliest) };
+            attempt = attempt with { ProposedAt = new(cluster.StoreTime.Median.Earliest) };
             var proposed = await proposer.ProposeAsync(key, attempt, deadline).OffScheduler();
             var (result, chosen) = proposed;
             if (result is WriteResult.NotApplied { Cause: Cause.RetryLogIsBehind })
@@ -95,7 +94,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
             if (result is WriteResult.InsufficientStorage && mayHaveEarlierAttempt)
                 return await FindAsync(key, attempt, deadline) ?? result;
 
-            // An expired value must not fail a change. It is deleted, and the change is judged again (rule R25).
+            // An expired value is deleted, and the change is judged again (rule R25).
             if (OverdueEntry(proposed) is { } overdue) await ExpireAsync(key, overdue, deadline);
             else if (!result.MetOverdue()) return result;
         }

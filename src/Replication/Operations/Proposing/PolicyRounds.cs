@@ -62,7 +62,7 @@ internal static class PolicyRounds
     {
         if (table.Version == 0) return write;
         var policy = table.RuleOf(key);
-        var needsRoom = policy.Keeps && write.HistoryLoss == HistoryCut.None
+        var needsRoom = policy.Keeps
             && write is ValueExpiry or ChangeAttempt { Change: { IsDelete: true, Options.ConcernsHistory: false } };
         return needsRoom && !cluster.Replicas.Quorum.IsMet(cluster.Replicas.Where(link => link.HasRoom))
             ? write with { Policy = policy, HistoryLoss = HistoryCut.FullDisk }

@@ -76,8 +76,7 @@ internal sealed class Receipts(
             {
                 Value = update.Returned,
             };
-            var isTaken = change.HistoryLoss == HistoryCut.Taken;
-            return new([new(0, update.Value, update.Expiry) { Result = result, IsTaken = isTaken }])
+            return new([new(0, update.Value, update.Expiry) { Result = result }])
             {
                 Answer = Encode(decided = result),
             };
@@ -113,7 +112,7 @@ internal sealed class Receipts(
         var mark = new Change(delete.Id, null, default)
         {
             Fingerprint = delete.Fingerprint,
-            Options = new() { IsBulk = true, DropsHistory = true },
+            Options = ChangeOptions.Bulk,
         };
         return await dispatcher.RunAsync(ReceiptKeys.Of(delete.Id, [key]), mark, deadline) is WriteResult.Committed
             ? result

@@ -132,7 +132,6 @@ public static class TransactionRules
             {
                 LogRevision = stamp.NotedBy(),
                 Policy = update.Index == plan.ReceiptIndex ? null : policyOf?.Invoke(plan.Keys[update.Index]),
-                IsTaken = update.IsTaken,
             });
 
         AppliedChange Recorded(KeyUpdate update, Value? kept, int only)

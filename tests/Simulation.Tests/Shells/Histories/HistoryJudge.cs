@@ -66,7 +66,7 @@ internal sealed class HistoryJudge(ShellWorld world, Key key, int count)
             var at = Array.FindIndex(chosen, change => change.Revision == one.Revision);
             Demand(one.Kind == WatchKind.Gap ? at >= next : at == next, $"a watch skips or repeats at {one.Revision}");
             next = at + 1;
-            if (one.Kind == WatchKind.Gap) Demand(MayBeDropped(chosen, at), $"a gap in what is kept: {one.Reason}");
+            if (one.Kind == WatchKind.Gap) Demand(MayBeDropped(chosen), $"a gap in what is kept: {one.Reason}");
             else Expect(ValueOf(chosen[at]), one.Value, $"the value of {key} at {one.Revision} in a watch");
             if (one.Kind != WatchKind.Gap && i > 0) Expect(events[i - 1].Revision, one.Previous, "the predecessor");
         }
@@ -106,7 +106,7 @@ internal sealed class HistoryJudge(ShellWorld world, Key key, int count)
             string.Join(' ', shown.Revisions.Select(one => $"{one.Revision}:{one.Kind}:{Text(one.Value)}")),
             $"the history of {key}");
         if (tail is not [.. var later, var last]) return;
-        Demand(later.Length <= count && !later.Any(IsTake), "a history reaches further back than it may");
+        Demand(later.Length <= count, "a history reaches further back than it may");
         Demand(later.Length == 0 || last.Revision >= oldest, $"revision {last.Revision} is shown after its purge");
         Demand(IsReason(shown.Cut, later.Length, last, upTo.Length), $"it ends at {last.Revision} for {shown.Cut}");
         var times = shown.Revisions.Select(one => one.Time).ToArray();
@@ -118,15 +118,14 @@ internal sealed class HistoryJudge(ShellWorld world, Key key, int count)
     {
         HistoryCut.None => earlier + 1 == all,
         HistoryCut.Count => earlier == count,
-        HistoryCut.Taken => IsTake(oldest),
         HistoryCut.Age => MayHaveAged,
         HistoryCut.Purge => _mayBePurged,
         HistoryCut.NoPolicy => _sent.TryGetValue(oldest.Id, out var sent) ? sent.SentAt < _coveredAt : IsCoveredLate,
         _ => false,
     };
 
-    private bool MayBeDropped(AppliedChange[] chosen, int at) =>
-        count < chosen.Length || IsCoveredLate || _mayBePurged || MayHaveAged || chosen.Skip(at + 1).Any(IsTake);
+    private bool MayBeDropped(AppliedChange[] chosen) =>
+        count < chosen.Length || IsCoveredLate || _mayBePurged || MayHaveAged;
 
     /// <summary>Whether the history of a deleted key can have become overdue, which takes a tiny knob.</summary>
     private bool MayHaveAged => world.Now > Limits.DeletedHistoryAge.TotalMilliseconds
@@ -137,9 +136,6 @@ internal sealed class HistoryJudge(ShellWorld world, Key key, int count)
     private static string? Text(Value? value) => TransactionHistory.TextOf(value);
 
     private Value? ValueOf(AppliedChange change) => _sent.GetValueOrDefault(change.Id).Change?.Value;
-
-    private bool IsTake(AppliedChange change) =>
-        _sent.GetValueOrDefault(change.Id).Change?.Kind == ChangeKind.GetAndDelete;
 
     /// <summary>Only an expiry has an id that no client has sent.</summary>
     private RevisionKind KindOf(AppliedChange change) => !_sent.ContainsKey(change.Id) ? RevisionKind.Expire

@@ -18,7 +18,8 @@ internal static class HistoryScenarios
         EveryNodeKnowsAnAcknowledgedPolicy, ANodeThatWasCutOffKnowsIt, ARestartedNodeKnowsIt, NewVotersKnowIt,
         AStaleChangeTrimsNothing, AReadSeesThroughALock, AReadShowsNothingThatOnlyOneReplicaHas,
         OverdueRevisionsAreHiddenAndTrimmed, AnEndedPolicyTakesItsHistories, APurgeWaitsForALock,
-        ADeletedKeyIsErasedAfterItsHistory, AFullDiskTakesADeleteAndAPurge, TakesKeepNoValue, AClearDeletesHistories,
+        ADeletedKeyIsErasedAfterItsHistory, AFullDiskTakesADeleteAndAPurge, TakesKeepTheHistory,
+        AClearDeletesHistories,
         AGroupKeepsEachMember, ABackupRestoresHistories, ARestoreLeavesALivingHistory, ALiftAddsNoRevision,
         APurgeTakesHiddenRevisions, AWatchResumesBetweenRevisions, AWiderPolicyShowsNothingAgain,
         AWatchDeliversARestoredRevision, AWatchReportsWhatARestoreReplaced, OnlyListingsOfHistoriesReadDeletedKeys,
@@ -244,9 +245,9 @@ internal static class HistoryScenarios
     /// <summary>
     /// With an idempotency key a take is a transaction, and without one a delete that may be forwarded.
     /// </summary>
-    private static void TakesKeepNoValue(TransactionScript s)
+    private static void TakesKeepTheHistory(TransactionScript s)
     {
-        s.Keep("", 5);
+        s.Keep("", 2);
         var getdel = OperationTable.GetAndDelete.NewChange();
         foreach (var key in s.World.Keys)
         {
@@ -256,13 +257,13 @@ internal static class HistoryScenarios
             Check(() => s.Call(engine => engine.TransactAsync(Admin, transaction, _ => 0, default)));
             Check(() => s.Call(engine => engine.TakeAsync(Admin, range, null, _ => 0, default)));
             Check(() => s.Call(engine => engine.TakeAsync(Admin, range, new(key.Text), _ => 0, default)));
-            Check(() => s.Call(engine => new KeyEditor(engine).EditAsync(Admin, key, draft => draft.Take())));
+            Check(() => s.Call(engine => new KeyEditor(engine).EditAsync(Admin, key, draft => draft.Delete())));
 
             void Check(Action take)
             {
-                s.PutAll(key, 1, 2);
+                s.PutAll(key, 1, 2, 3);
                 take();
-                s.Shows(key, "- Taken");
+                s.Shows(key, "- 3 2 Count");
             }
         }
     }
@@ -378,7 +379,8 @@ internal static class HistoryScenarios
         var backup = s.Backup();
         var events = s.EventsAfter(() =>
         {
-            s.Call(engine => engine.ChangeAsync(Admin, s.X, OperationTable.GetAndDelete.NewChange(), default));
+            s.Put(s.X, null);
+            s.Call(engine => engine.PurgeHistoryAsync(Admin, s.X, default));
             s.Restore(backup);
         });
         Expect("Gap 2", events(s.X), "the events");

@@ -97,7 +97,8 @@ internal static class FullNodeScenarios
     private static void ATombstoneBringsNoRefusedValue(TransactionScript s)
     {
         var taken = s.World.Keys[2];
-        s.Keep("", 5);
+        s.Keep(s.X.Text, 5);
+        s.Keep(s.Y.Text, 5);
         s.Put(s.X, 1);
         s.Fill();
         s.PutAll(s.Y, 1, null);
@@ -105,7 +106,7 @@ internal static class FullNodeScenarios
         s.Call(engine => engine.ChangeAsync(Admin, taken, OperationTable.GetAndDelete.NewChange(), default));
         s.Put(s.X, null);
         s.Pass(500);
-        // The tombstone of a getdel has no history. Unless all replicas store it, none can erase it (rule R28).
+        // This getdel keeps no history. Unless all replicas store it, none can erase it (rule R28).
         Expect((true, false, true), (IsDeleted(s.X), IsDeleted(s.Y), IsDeleted(taken)), "the stored tombstones");
         s.C.Disk.Content.Room = DiskRoom.Ample;
         s.Until("the replica catches up", () => s.World.Keys.All(IsDeleted));
