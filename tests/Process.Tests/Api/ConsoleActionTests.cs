@@ -15,11 +15,7 @@ public sealed class ConsoleActionTests(CommandLine kv) : IClassFixture<CommandLi
         await using var page = await OpenAsync("#/keys");
         await page.ClickAsync("button", "New key");
         await page.RunAsync("""
-            const [send, address] = [fetch, URL.createObjectURL];
-            window.fetch = (path, options) => {
-              if (options.method === 'PUT') window.uploaded = options.body;
-              return send(path, options);
-            };
+            const address = URL.createObjectURL;
             URL.createObjectURL = blob => address(window.downloaded = blob);
             HTMLAnchorElement.prototype.click = () => {};
             """);
@@ -30,12 +26,6 @@ public sealed class ConsoleActionTests(CommandLine kv) : IClassFixture<CommandLi
         await Poll.UntilAsync("no conversion is announced", async () => !await page.ShowsAsync(".hint", "converted"));
         await page.ClickAsync("button", "Create");
         await page.SeesAsync(".facts", "application/json");
-        Assert.Equal($$"""{"value":{{Json}}}""", await page.EvaluateAsync("uploaded.text()"));
-
-        // The page shows this value formatted.
-        await kv.OkAsync("set exact @- --type application/ld+json", Json);
-        await page.ClickAsync(".detail button", "Reload");
-        await page.SeesAsync(".facts", "application/ld+json");
         await page.ClickAsync("button", "Download");
         Assert.Equal(Json, await page.EvaluateAsync("downloaded.text()"));
 

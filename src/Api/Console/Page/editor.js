@@ -18,7 +18,7 @@ const TYPES = [JSON_TYPE, TEXT_TYPE, 'text/markdown', 'application/xml', 'applic
 const CONVERTED = 'The file will be converted to standard JSON in UTF-8, without comments. To store its bytes as they '
   + 'are, choose the type application/octet-stream.';
 
-/** Whether a value of this type is sent in an envelope: as for the node, parameters and case do not matter. */
+/** Whether a value of this type must be JSON: as for the node, parameters and case do not matter. */
 const isJson = type => type.split(';')[0].trim().toLowerCase() === JSON_TYPE;
 
 /** @param created is called with the new key, `close` if there is none. */
@@ -33,9 +33,9 @@ export function showCreation(place, prefix, created, close) {
   let last = null; // sending the same request again is a retry, whatever was typed in between
   const create = async () => {
     const edited = await fields.read();
-    const { body, type } = request(edited);
+    const { body, type, query } = request(edited);
     const ttl = expiry.read();
-    const path = keyPath(name.value, ttl === 'none' ? '' : `&ttl=${ttl}`);
+    const path = keyPath(name.value, ttl === 'none' ? query : `${query}&ttl=${ttl}`);
     if (last?.path !== path || !isSameValue(last.edited, edited)) last = { id: newId(), path, edited };
     const headers = { 'Content-Type': type, 'If-None-Match': '*', 'Idempotency-Key': last.id };
     try {
@@ -95,12 +95,12 @@ export function showEditor(place, value, showAgain, changed) {
     const edited = await fields.read();
     const isUnchanged = !wasSent && isSameValue(edited, value);
     if (isUnchanged && (await readValue(value.key))?.revision === value.revision) return close();
-    const { body, type } = request(edited);
+    const { body, type, query } = request(edited);
     if (!last || !isSameValue(last.edited, edited)) last = { id: newId(), edited };
     const condition = base.revision === null ? { 'If-None-Match': '*' } : { 'If-Match': `"${base.revision}"` };
     const headers = { 'Content-Type': type, 'Idempotency-Key': last.id, ...condition };
     wasSent = true;
-    await sendEdit(() => send('PUT', keyPath(value.key, expiryQuery(expiry)), { body, headers }));
+    await sendEdit(() => send('PUT', keyPath(value.key, query + expiryQuery(expiry)), { body, headers }));
     changed();
     await close();
   };
@@ -132,10 +132,9 @@ const conditionText = ({ revision }, { expiresAt }) =>
 export function request({ data, type }) {
   const error = collectionError(type, data);
   if (error) throw new Refusal(error);
-  // The node's positions would count the envelope too.
   if (isJson(type)) checkJson(data);
-  // An envelope: the node checks it, and stores the exact text of the value.
-  return { body: new Blob(isJson(type) ? ['{"value":', data, '}'] : [data]), type };
+  // Without "raw", the node would expect JSON in an envelope, which cannot carry the white space around it.
+  return { body: new Blob([data]), type, query: isJson(type) ? '&raw' : '' };
 }
 
 const isSameValue = (one, other) => one.type === other.type && one.data.length === other.data.length

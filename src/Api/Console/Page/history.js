@@ -144,10 +144,10 @@ async function revert(id, revision, before, after, actions, message, { key, agai
   const headers = { ...unchanged, 'Idempotency-Key': id };
   await run(actions, message, async () => {
     if (before) {
-      const { body, type } = request(before);
+      const { body, type, query } = request(before);
       // Storing a value that has expired in the meantime would delete the key.
       const check = () => { if (hasExpired(before)) throw new Refusal(EXPIRED); };
-      const path = keyPath(key, expiryQuery(before));
+      const path = keyPath(key, query + expiryQuery(before));
       await send('PUT', path, { body, headers: { ...headers, 'Content-Type': type }, check });
     } else await send('DELETE', keyPath(key), { headers });
     changed();
