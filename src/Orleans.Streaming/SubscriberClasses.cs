@@ -14,8 +14,8 @@ namespace OrleansKv.Streaming;
 /// subscribers only in the manifests of running silos, so it would drop the events of a class whose silo restarts.
 /// </summary>
 /// <remarks>
-/// Each class has a key with its bindings, for silos that start during its absence. A silo deletes the key once it
-/// has seen the class absent for a day. From then on, or if an operator deletes the key, the class counts as removed.
+/// Each class has a key with its bindings, for silos that start during its absence. The class counts as removed only
+/// once an operator deletes the key, because its events are then dropped, and no length of absence proves a removal.
 /// The key has no expiry and is restored from backups, because the waiting events also outlast a stopped application.
 /// </remarks>
 #pragma warning disable CA1001 // the semaphore has no wait handle
@@ -28,23 +28,17 @@ internal sealed class SubscriberClasses(ProviderStore store, IServiceProvider se
     /// <summary>How often the keys are read while a class is absent.</summary>
     private static readonly TimeSpan ShortPause = TimeSpan.FromSeconds(5);
 
-    /// <summary>How often they are read otherwise. A silo with another view may have deleted one.</summary>
+    /// <summary>How often they are read otherwise. An operator may have deleted one.</summary>
     private static readonly TimeSpan LongPause = TimeSpan.FromMinutes(1);
 
     private readonly IClusterManifestProvider _cluster = services.GetRequiredService<IClusterManifestProvider>();
     private readonly SemaphoreSlim _refreshing = new(1);
-
-    /// <summary>The timestamp at which each absent class was first missed. Guarded by the semaphore.</summary>
-    private readonly Dictionary<GrainType, long> _absentSince = [];
 
     private volatile ClusterManifest? _current;
     private volatile Snapshot _last = new(null, 0, ImmutableDictionary<GrainType, GrainProperties>.Empty, [], []);
 
     /// <summary>The classes that are known to have had a key. Guarded by the semaphore.</summary>
     private HashSet<GrainType> _stored = [];
-
-    /// <summary>How long this silo must see a class absent before it deletes the key.</summary>
-    public TimeSpan LongestAbsence { get; init; } = TimeSpan.FromDays(1);
 
     public ClusterManifest Current
     {
@@ -127,13 +121,13 @@ internal sealed class SubscriberClasses(ProviderStore store, IServiceProvider se
         var known = _last.Classes.RemoveRange(removed).SetItems(loaded).SetItems(present);
         HashSet<GrainType> stored = [.. loaded.Keys];
         GrainType[] absent = [.. known.Keys.Except(present.Keys)];
-        NoteAbsences(absent, live.Version);
         try
         {
             foreach (var (type, grain) in known)
             {
-                var entry = entries.GetValueOrDefault(KeyOf(type));
-                await SaveAsync(type, grain, entry, cancellation).ConfigureAwait(false);
+                var value = ValueOf(type, grain);
+                if (!value.Equals(entries.GetValueOrDefault(KeyOf(type))?.Value))
+                    await store.SetAsync(KeyOf(type), value, null, cancellation).ConfigureAwait(false);
                 stored.Add(type);
             }
         }
@@ -146,24 +140,6 @@ internal sealed class SubscriberClasses(ProviderStore store, IServiceProvider se
         return new(
             live.Version, RealTime.Clock.GetTimestamp(), known, absent,
             [.. _last.Removed.Union(removed).Except(known.Keys)]);
-    }
-
-    private void NoteAbsences(GrainType[] absent, MajorMinorVersion version)
-    {
-        // A class may have come and gone while this silo was not reading any queue.
-        if (version != _last.Version && RealTime.Clock.GetElapsedTime(_last.At) > LongPause) _absentSince.Clear();
-        foreach (var type in _absentSince.Keys.Except(absent).ToArray()) _absentSince.Remove(type);
-        foreach (var type in absent) _absentSince.TryAdd(type, RealTime.Clock.GetTimestamp());
-    }
-
-    /// <summary>Brings the key of a class up to date, or deletes it if the class has been absent too long.</summary>
-    private Task SaveAsync(GrainType type, GrainProperties grain, KeyEntry? entry, CancellationToken cancellation)
-    {
-        if (_absentSince.TryGetValue(type, out var since) && RealTime.Clock.GetElapsedTime(since) >= LongestAbsence)
-            return store.DeleteAsync(KeyOf(type), null, cancellation);
-        var value = ValueOf(type, grain);
-        if (value.Equals(entry?.Value)) return Task.CompletedTask;
-        return store.SetAsync(KeyOf(type), value, null, cancellation);
     }
 
     /// <returns>

@@ -78,20 +78,6 @@ public sealed class AbsentSubscriberTests(StoreCluster cluster) : StreamTest(clu
     }
 
     [Fact]
-    public async Task Its_key_is_deleted_only_by_a_silo_that_has_seen_it_absent_long_enough()
-    {
-        await RestartAsync();
-        await new SubscriberClasses(Store(), Running.Services, Log) { LongestAbsence = default }.RefreshAsync(default);
-        await RestartAsync(WithoutListener);
-        var classes = new SubscriberClasses(Store(), Running.Services, Log);
-        await classes.RefreshAsync(default);
-        Assert.True(await Store().GetAsync(ClassKey, default) is { ExpiresAt: null });
-
-        await new SubscriberClasses(Store(), Running.Services, Log) { LongestAbsence = default }.RefreshAsync(default);
-        Assert.Null(await Store().GetAsync(ClassKey, default));
-    }
-
-    [Fact]
     public async Task A_letter_is_not_resent_to_a_class_that_no_longer_subscribes()
     {
         await StoreLettersAsync([FailingAt("1")]);
