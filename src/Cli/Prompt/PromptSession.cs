@@ -40,12 +40,14 @@ internal sealed class PromptSession(
         if (terminal.Interactive) await ChooseAsync(asks, cancellation);
         using var keys = new KeyPrefixes(terminal.Time, client.Access);
         var editor = terminal.HasScreen ? NewEditor(keys) : null;
+        var isEmpty = true;
         while (true)
         {
             try
             {
                 if (await ReadAsync(editor, cancellation) is not { } text) break;
                 cancellation.ThrowIfCancellationRequested();
+                isEmpty = false;
                 if (await CarryOutAllAsync(text)) break;
             }
             catch (CliException e)
@@ -55,7 +57,7 @@ internal sealed class PromptSession(
                 Note(e.Code);
             }
         }
-        if (!terminal.InputIsTerminal && _linesRead == 1 && _worst == ExitCode.Ok)
+        if (!terminal.InputIsTerminal && isEmpty && _worst == ExitCode.Ok)
             throw CliException.Usage("Standard input is empty, so there is no script to run. See 'kv --help'.");
         return terminal.Interactive ? ExitCode.Ok : _worst;
     }

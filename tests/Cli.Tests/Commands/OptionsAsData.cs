@@ -67,7 +67,7 @@ public sealed class OptionsAsData : IAsyncLifetime
     [InlineData("SET k --yes", 1, "", "put it in quotes")]
     [InlineData("MSET m 1 EX 10", 1, "", "no option EX"), InlineData("MSET m 1 px 10 # why", 1, "", "comment")]
     [InlineData("MSET m 1 type text/html", 1, "", "no option type")]
-    [InlineData("MSET m 1 'EX' 10", 0, "EX=10 m=1", "")]
+    [InlineData("MSET m 1 'EX' 10", 0, "EX=10 m=1", ""), InlineData("EXIT", 0, "", "")]
     [InlineData("SET k v EX 10 EX 20", 1, "", "given twice"), InlineData("", 1, "", "no script")]
     public async Task The_prompt_takes_such_a_key_only_in_quotes(string line, int code, string stored, string said)
     {
