@@ -43,16 +43,6 @@ internal static class CoreMutants
             new Edit(
                 typeof(ReadTally), "Count", "HoldersOf(answer.Accepted)", "NodeSet.Of(_answers.Select(a => a.From))"),
             new Edit(typeof(ReadTally), "Count", "Entry = entry;", "Entry = _answers.MaxBy(a => a.Accepted).Entry;")),
-        new("a tombstone and an erased row are equal", 1000,
-            new Edit(
-                typeof(ReadTally), "Count", "_answers.Add((from, answer.Accepted, entry));",
-                """
-                if (entry is { IsTombstone: true }) answer = answer with { Accepted = Ballot.None };
-                _answers.Add((from, answer.Accepted, entry));
-                """))
-        {
-            Theme = "fresh-keys",
-        },
         new("an absent key answers its floor as accepted", 1000, new Edit(
             typeof(Acceptor), "Current", ": (Ballot.None, null);",
             """

@@ -32,6 +32,12 @@ internal static class StrandedMutants
             new Edit(typeof(Batch), "Expire", SameExpiry, "Entry.ExpiresAt == 0")),
         Wrong("local sizes refuse a transaction", "OutdatedSizesRefuseNothing", new Edit(
             typeof(TransactionSizeCheck), "RefusalAsync", "await ConfirmAsync(plan, deadline)", "size.Refusal")),
+        Wrong("a tombstone and an erased row are equal", "ADeleteThatAReadShowedIsFinal", new Edit(
+            typeof(ReadTally), "Count", "_answers.Add((from, answer.Accepted, entry));",
+            """
+            if (entry is { IsTombstone: true }) answer = answer with { Accepted = Ballot.None };
+            _answers.Add((from, answer.Accepted, entry));
+            """)),
         Wrong("a settled read is a plain read", "ASettledNewKeyNeverReturns",
             new Edit(typeof(NodeStore), "GetAsync", "_parts.SettledReads", "_parts.Reads")),
         Wrong("a settled read leaves a transaction open", "ASettledTransactionNeverReturns",

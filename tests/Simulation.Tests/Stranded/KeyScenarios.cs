@@ -12,7 +12,7 @@ internal static class KeyScenarios
     [
         (3, AStrandedExpiryLeavesALaterPut), (3, AStrandedExpiryLeavesANewLease), (3, OutdatedSizesRefuseNothing),
         (3, ASettledPutNeverReturns), (3, ASettledNewKeyNeverReturns), (3, ASettledDeleteNeverReturns),
-        (3, ASettledTransactionNeverReturns), (3, APlainReadSettlesNothing),
+        (3, ASettledTransactionNeverReturns), (3, APlainReadSettlesNothing), (3, ADeleteThatAReadShowedIsFinal),
     ];
 
     private static readonly Key X = Key.From("k0");
@@ -54,6 +54,23 @@ internal static class KeyScenarios
         stage.Return();
         var result = stage.Ask('A', host => stage.TransactAsync(host, keys));
         Expect(true, result is WriteResult.Committed, $"a small transaction ends as {result}");
+    }
+
+    /// <summary>A has missed the value, and only B has its tombstone, so "absent" is not chosen yet.</summary>
+    private static void ADeleteThatAReadShowedIsFinal(Stage stage)
+    {
+        stage.World.HidesChanges = true;
+        stage.Crash("A");
+        stage.Write('B', X, 1);
+        var row = stage['B'].Disk.Content.Read(X)!;
+        var tombstone = Batch.Apply(row.Entry!, [new(Change.Delete(stage.World.NewId()), 0)]).Entry;
+        stage.Deliver(new Request.Accept(X, tombstone.Epoch, row.Accepted.Next(), tombstone), "B");
+        stage.Crash("BC");
+        stage.Start("AB");
+        stage.Expect('A', X, null);
+        stage.Crash("B");
+        stage.Start("C");
+        stage.Expect('C', X, null);
     }
 
     private static void ASettledPutNeverReturns(Stage stage) => Settle(stage, 1, Put(stage, 2));
