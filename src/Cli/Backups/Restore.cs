@@ -202,7 +202,7 @@ internal sealed class Restore(
 
     /// <summary>Raises the revision floor, now that clients cannot write.</summary>
     /// <param name="isOwn">Whether the keys return to their own cluster, where their revisions never repeat.</param>
-    /// <returns>Why the restore must be abandoned; null if it can go on.</returns>
+    /// <returns>Why the restore must be abandoned; null if it can continue.</returns>
     private async Task<string?> PrepareAsync(
         UnfinishedRestore restore, long floor, bool isOwn, CancellationToken cancellation)
     {

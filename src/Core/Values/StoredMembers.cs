@@ -96,7 +96,7 @@ internal static class StoredMembers
         }
         json.WriteEndArray();
 
-        // An item that is left over was surely removed only if no new item, and no item like it, can stand for it.
+        // A leftover item counts as removed only if no new item, and no item like it, can stand for it.
         foreach (var (text, left) in unused)
             if ((hasNewItem || kept.Contains(text)) && left.Any(item => HasUnknown(item.Stored, item.Seen)))
                 throw Refusal(Ambiguous);
