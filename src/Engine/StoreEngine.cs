@@ -344,6 +344,10 @@ public sealed class StoreEngine(
         { Refusal: null, Value: var head }
         && await store.GetAsync(Stored(caller, head), Consistency.Linearizable, cancellation) is not ReadResult.Absent;
 
+    /// <inheritdoc cref="IRestoreStore.ReadAsync"/>
+    internal ValueTask<RestoreState?> RestoreStateAsync(CancellationToken cancellation) =>
+        store.Restores?.ReadAsync(cancellation) ?? new(RestoreState.Empty);
+
     /// <summary>
     /// Sends a validated change to the store. If it is subject to admission control, its latency is measured to adapt
     /// the write limit.

@@ -36,7 +36,7 @@ public interface IAcceptorStore : IRows, IDisposable
     /// </summary>
     string? Loss { get; }
 
-    /// <summary>A peer's unrefuted report that this disk is outdated (rule R187); null if there is none.</summary>
+    /// <summary>A peer's report that this disk is outdated, until it is refuted (rule R187); or null.</summary>
     string? Objection { get; }
 
     /// <summary>

@@ -70,11 +70,6 @@ public static class Restores
         }
     }
 
-    /// <inheritdoc cref="IRestoreStore.ReadAsync"/>
-    internal static ValueTask<RestoreState?> RestoreStateAsync(
-        this StoreEngine engine, CancellationToken cancellation) =>
-        engine.Store.Restores?.ReadAsync(cancellation) ?? new(RestoreState.Empty);
-
     /// <summary>Returns a restore without what concerns other keys than those of one application.</summary>
     private static UnfinishedRestore Within(string application, UnfinishedRestore restore) => restore with
     {
