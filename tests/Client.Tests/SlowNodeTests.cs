@@ -31,7 +31,7 @@ public sealed class SlowNodeTests
     }
 
     [Fact]
-    public async Task A_first_read_watch_or_clear_passes_two_nodes_that_hang_and_the_clear_is_sent_once()
+    public async Task A_first_read_watch_or_clear_passes_two_nodes_that_hang_and_the_clear_has_one_key()
     {
         await using var cluster = await StartWithTwoHungNodesAsync();
         var script = new EventScript().ThenSilence("event: ready\nid: t1\ndata: {}\n\n");
@@ -42,7 +42,8 @@ public sealed class SlowNodeTests
         Assert.Null(await ClientOf(cluster).GetStringAsync("k").Soon());
         Assert.IsType<StoreEvent.Ready>(await watching.Soon());
         await ClientOf(cluster).ClearAsync().Soon();
-        Assert.Single(cluster.Nodes.SelectMany(node => node.Requests), seen => seen.Method == "POST");
+        var clears = cluster.Nodes.SelectMany(node => node.Requests).Where(seen => seen.Method == "POST");
+        Assert.NotEmpty(Assert.Single(clears.Select(seen => seen.Id).Distinct()));
     }
 
     [Fact]

@@ -171,7 +171,7 @@ public sealed class PressureTests : RespTest
 
     [Theory]
     [InlineData("GETDEL", ":0")]
-    [InlineData("GET", ":100")]
+    [InlineData("GET", ":1")]
     public async Task Large_replies_of_a_full_window_stay_within_the_share_of_a_client_and_all_arrive(
         string command, string left)
     {
@@ -201,7 +201,7 @@ public sealed class PressureTests : RespTest
         Assert.Equal("+OK", await client.ReadAsync());
         foreach (var _ in keys) Assert.StartsWith($"${Large.Length + 1} ", await client.ReadAsync());
         Assert.Equal("+OK", await client.ReadAsync());
-        Assert.Equal(left, await client.AskAsync($"EXISTS {string.Join(' ', keys)}"));
+        foreach (var key in keys) Assert.Equal(left, await client.AskAsync($"EXISTS {key}"));
     }
 
     [Fact]

@@ -58,10 +58,10 @@ public sealed class SetupTests(StoreCluster cluster) : ProviderTest(cluster)
     public async Task A_second_ClusterId_is_refused_until_the_first_cluster_has_stopped()
     {
         var blue = await StartSiloAsync(Named("blue"));
+        var alone = await Assert.ThrowsAsync<OrleansConfigurationException>(() => StartAloneAsync("red"));
+        Assert.Contains("The cluster 'red' shares its data with the cluster 'blue'.", alone.Message);
         var refusal = await RefusalAsync(Named("green"));
         Assert.Contains("The cluster 'green' shares its data with the cluster 'blue'.", refusal);
-        var alone = await Assert.ThrowsAsync<OrleansConfigurationException>(() => StartAloneAsync("red"));
-        Assert.Contains("the cluster 'blue'", alone.Message);
 
         await blue.StopAsync().Soon();
         await StartSiloAsync(Named("green"));

@@ -203,7 +203,8 @@ public sealed class HistoryTests : IAsyncLifetime
             Assert.Null((await _engine.TakeAsync(Admin, range, null, _ => 0, default)).Value);
             return gate.Scanned - before < Deleted / 2;
         });
-        Assert.Equal(Deleted, (await _engine.ListHistoriesAsync(Admin, new("", null, 999), default)).Value.Keys.Count);
+        var histories = await _engine.ListHistoriesAsync(Admin, new("", null, 999), default);
+        Assert.Equal(Deleted + 1, histories.Value.Keys.Count); // the key that was taken keeps its history too
 
         static ListQuery Count() => new("q/", null, 1) { Mode = ListMode.Count };
     }
