@@ -90,8 +90,8 @@ done
 home=${KV_BENCH_HOME:-$root/.bench}
 mkdir -p "$home" || exit 1
 export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1
-command -v dotnet >/dev/null && dotnet --list-sdks | grep -q '^1[0-9]\.' ||
-  fail 'The .NET 10 SDK is required: https://dotnet.microsoft.com/download/dotnet/10.0'
+command -v dotnet >/dev/null && dotnet --list-sdks | grep -q '^1[1-9]\.' ||
+  fail 'The .NET 11 SDK is required: https://dotnet.microsoft.com/download/dotnet/11.0'
 
 if [[ ${arguments[0]:-} == self-test ]]; then
   exec dotnet test "$root/bench/Load.Tests" -c Release --nologo
@@ -99,17 +99,17 @@ fi
 if [[ ${arguments[0]:-} == store ]]; then
   build bench/Micro
   cd "$home" || exit 1
-  exec dotnet "$root/bench/Micro/bin/Release/net10.0/OrleansKv.Micro.dll" "${arguments[@]}"
+  exec dotnet "$root/bench/Micro/bin/Release/net11.0/OrleansKv.Micro.dll" "${arguments[@]}"
 fi
 if [[ ${arguments[0]:-} == grain-state ]]; then
   build bench/GrainState
-  exec dotnet "$root/bench/GrainState/bin/Release/net10.0/OrleansKv.GrainState.dll" "$home" "${arguments[@]:1}" \
+  exec dotnet "$root/bench/GrainState/bin/Release/net11.0/OrleansKv.GrainState.dll" "$home" "${arguments[@]:1}" \
     ${systems:+--systems "$systems"}
 fi
 if [[ ${arguments[0]:-} == micro ]]; then
   build bench/Micro
   cd "$home" || exit 1
-  exec dotnet "$root/bench/Micro/bin/Release/net10.0/OrleansKv.Micro.dll" \
+  exec dotnet "$root/bench/Micro/bin/Release/net11.0/OrleansKv.Micro.dll" \
     --filter "${arguments[1]:-*}" "${arguments[@]:2}"
 fi
 
@@ -141,5 +141,5 @@ if [[ $chosen == *textbook* ]]; then build bench/Textbook publish; fi
 if ! has service && ! has failover && ! has fleet && ! has overload; then
   export DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS=1 DOTNET_SYSTEM_NET_SOCKETS_THREAD_COUNT=1
 fi
-exec dotnet "$root/bench/Runner/bin/Release/net10.0/OrleansKv.Runner.dll" "$root" "$home" \
+exec dotnet "$root/bench/Runner/bin/Release/net11.0/OrleansKv.Runner.dll" "$root" "$home" \
   --systems "$chosen" "${arguments[@]+"${arguments[@]}"}"

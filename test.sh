@@ -71,7 +71,7 @@ if [[ -n $project ]]; then
   projects=$name target=$(echo ./*/"$name/$name.csproj")
 fi
 
-dotnet --list-sdks 2>/dev/null | grep '^1[0-9]\.' >/dev/null || fail 'The .NET 10 SDK is required.'
+dotnet --list-sdks 2>/dev/null | grep '^1[1-9]\.' >/dev/null || fail 'The .NET 11 SDK is required.'
 export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_CLI_UI_LANGUAGE=en
 export RunAnalyzers=${RunAnalyzers:-false} # also for the tests that build
 # Short-lived processes lose more by optimizing and spinning than they gain. The numbers are hexadecimal.
@@ -126,7 +126,7 @@ test_project() {
     *-*) filter+="&FullyQualifiedName!~${job#*-}" ;;
   esac
   tests=$(echo ./*/"$name")
-  [[ -n $coverage ]] || tests+=/bin/Release/net10.0/OrleansKv.$name.dll # saves a run of MSBuild
+  [[ -n $coverage ]] || tests+=/bin/Release/net11.0/OrleansKv.$name.dll # saves a run of MSBuild
   dotnet test "$tests" --filter "$filter" --logger "trx;LogFileName=$job.trx" "$@" >"$logs/$job.log" 2>&1
   code=$?
   cat "$logs/$job.log"

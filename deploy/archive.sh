@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Packs what a server needs into one archive: the node, the command line and the systemd unit. A server needs the
-# ASP.NET Core 10 runtime, and neither the SDK nor this repository.
+# ASP.NET Core 11 runtime, and neither the SDK nor this repository.
 #   deploy/archive.sh [--no-build | --runtime linux-x64] [FILE]     default: orleanskv.tar.gz in the current folder
 # Without --runtime, it is for the platform of this machine.
 set -euo pipefail
@@ -42,7 +42,7 @@ for program in Silo:node Cli:cli; do
     # Built in a folder of its own: the programs in bin/ are for this machine.
     dotnet publish "$project" -c Release -r "$runtime" --artifacts-path "$root/obj/tool/build" -o "$target" -v quiet
   else
-    built=$project/bin/Release/net10.0
+    built=$project/bin/Release/net11.0
     if [[ ! $no_build ]] || ! is_published "$built"; then
       dotnet publish "$project" -c Release ${no_build:+--no-build} -v quiet
     fi

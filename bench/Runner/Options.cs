@@ -165,8 +165,15 @@ internal sealed record Options
         _ => throw new BenchException($"'{word}' is neither a part nor an option; see ./bench.sh --help"),
     };
 
+    /// <summary>The folder of a project's Release build. A baseline may target an earlier version of .NET.</summary>
+    public static string BuiltFolder(string root, string project)
+    {
+        var release = Path.Combine(root, project, "bin/Release");
+        return Directory.Exists(release) ? Directory.GetDirectories(release, "net*").Max() ?? release : release;
+    }
+
     private static string CloneAt(string folder) =>
-        Directory.Exists(Path.Combine(folder, "src/Silo/bin/Release/net10.0/publish"))
+        Directory.Exists(Path.Combine(BuiltFolder(folder, "src/Silo"), "publish"))
             ? Path.TrimEndingDirectorySeparator(Path.GetFullPath(folder))
             : throw new BenchException($"--baseline takes a clone. Run 'dotnet publish src/Silo' in '{folder}' first.");
 

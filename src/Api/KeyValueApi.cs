@@ -82,6 +82,7 @@ public static class KeyValueApi
     public static void MapNotReady(this IApplicationBuilder app, Func<(string Text, string Code, int Percent)> state) =>
         app.Run(async context =>
         {
+            Router.HideKey(context);
             var (text, code, percent) = state();
             if (context.Request is { Path.Value: "/" + NodeEndpoint.Live, Method: "GET" or "HEAD" })
                 await NodeEndpoint.HealthyAsync(context, "live");

@@ -17,6 +17,7 @@ internal sealed class Router(Routes routes, AllowedHosts hosts, Gate gate, Store
 
     public async Task AnswerAsync(HttpContext context)
     {
+        HideKey(context);
         var heads = context.Features.Get<RequestHeads>();
         try
         {
@@ -39,6 +40,10 @@ internal sealed class Router(Routes routes, AllowedHosts hosts, Gate gate, Store
             heads?.EndRequest();
         }
     }
+
+    /// <summary>Removes the address from the framework's span of the request, because keys may be secret.</summary>
+    internal static void HideKey(HttpContext context) =>
+        context.Features.Get<IHttpActivityFeature>()?.Activity.SetTag("url.path", null).SetTag("url.query", null);
 
     private async ValueTask<Parsed<ApiRequest>> AdmitAsync(HttpContext context)
     {

@@ -31,10 +31,10 @@ internal static class Durations
         (duration.Ticks / TimeSpan.TicksPerMillisecond) + (duration.Ticks % TimeSpan.TicksPerMillisecond > 0 ? 1 : 0);
 
     /// <summary>Converts seconds that were written as a decimal number, rounding up to at least 1 ms.</summary>
-    /// <remarks>The product is decimal, because as a double, 4.03 * 1000 is slightly more than 4030.</remarks>
+    /// <remarks>It rounds to microseconds first, because as a double, 4.03 is slightly more than 4.03.</remarks>
     /// <exception cref="OverflowException">The number is not finite, or is out of range.</exception>
     public static TimeSpan FromSeconds(double seconds) =>
-        FromMilliseconds(Math.Max(1, (long)Math.Ceiling((decimal)seconds * 1000)));
+        FromMilliseconds(Math.Max(1, (long)Math.Ceiling(Math.Round((decimal)seconds * 1000, 3))));
 
     /// <summary>Converts untrusted milliseconds to a <see cref="TimeSpan"/>, clamping them to its range.</summary>
     public static TimeSpan FromMilliseconds(long milliseconds) =>

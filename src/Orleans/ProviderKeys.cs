@@ -90,7 +90,7 @@ internal static class ProviderKeys
         for (int length; !bytes.IsEmpty; bytes = bytes[length..])
             if (Rune.DecodeFromUtf8(bytes, out var rune, out length) == OperationStatus.Done
                 && (!rune.IsAscii || Plain.Contains(bytes[0])))
-                text.Append(rune.ToString());
+                text.Append(rune);
             else
                 foreach (var value in bytes[..length])
                     text.Append(CultureInfo.InvariantCulture, $"%{value:X2}");

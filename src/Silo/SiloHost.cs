@@ -109,8 +109,11 @@ internal sealed class SiloHost(
         {
             _stopping = stop(limit.Token);
             var stopping = _stopping.WaitAsync(StopTimeout + Pause, time);
-            while (await Task.WhenAny(stopping, Task.Delay(Pause, time)) != stopping)
-                if (isAlone()) await limit.CancelAsync();
+            while (!stopping.IsCompleted)
+            {
+                await stopping.WaitAsync(Pause, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                if (!stopping.IsCompleted && isAlone()) await limit.CancelAsync();
+            }
             await stopping;
         }
         catch (Exception e) when (e is not OutOfMemoryException)

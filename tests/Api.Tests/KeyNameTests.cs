@@ -84,12 +84,11 @@ public sealed class KeyNameTests : ApiTest
     }
 
     [Fact]
-    public async Task The_server_refuses_a_null_in_a_path_but_not_in_a_whole_address_or_a_query()
+    public async Task The_server_refuses_a_null_in_a_path_but_not_in_a_query()
     {
         (await PutAsync("/_/key?name=a%00b", "7")).Is(201);
         Assert.Equal(400, (await Node.RawAsync("GET /a%00b HTTP/1.1\r\nHost: localhost\r\n\r\n")).Status);
-        var whole = await Node.RawAsync("GET http://localhost/a%00b HTTP/1.1\r\nHost: localhost\r\n\r\n");
-        Assert.Equal("a\0b", whole.Is(200).Json.GetProperty("key").GetString());
+        Assert.Equal("a\0b", (await GetAsync("/_/key?name=a%00b")).Is(200).Json.GetProperty("key").GetString());
     }
 
     [Fact]

@@ -69,7 +69,7 @@ public sealed partial class DerivedTypeTests
     }
 
     private static T Read<T>(Value stored, JsonSerializerOptions options) =>
-        TypedCalls.Decode("k", stored, (JsonTypeInfo<T>)options.GetTypeInfo(typeof(T)));
+        TypedCalls.Decode("k", stored, options.GetTypeInfo<T>());
 
     [JsonDerivedType(typeof(Vip), "vip"), JsonDerivedType(typeof(Gold), "gold")]
     private record Guest(string Name);

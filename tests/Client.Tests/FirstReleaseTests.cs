@@ -14,7 +14,7 @@ public sealed class FirstReleaseTests
     {
         await using var cluster = await KvCluster.StartAsync();
         var (client, stop) = (cluster.Client(), new CancellationToken(canceled: true));
-        var type = (JsonTypeInfo<int>)client.Json.GetTypeInfo(typeof(int));
+        var type = client.Json.GetTypeInfo<int>();
         Func<Task>[] calls =
         [
             () => client.TryGetAsync("k", cancellation: stop),

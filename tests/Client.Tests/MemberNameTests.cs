@@ -217,7 +217,7 @@ public sealed partial class MemberNameTests
     private static JsonTypeInfo<T> Info<T>(JsonSerializerOptions options)
     {
         options.MakeReadOnly(populateMissingResolver: true);
-        return (JsonTypeInfo<T>)options.GetTypeInfo(typeof(T));
+        return options.GetTypeInfo<T>();
     }
 
     internal sealed record Flag(bool On, int Percent, string User);

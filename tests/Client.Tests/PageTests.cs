@@ -19,7 +19,7 @@ public sealed partial class PageTests
         Assert.Empty(ManualPage.MissingFrom("tests/Client.Tests/PageTests.cs", Page.Code("csharp")));
 
     [Fact]
-    public void Clients_over_HTTP_and_over_Orleans_are_registered()
+    public async Task Clients_over_HTTP_and_over_Orleans_are_registered()
     {
         var builder = Host.CreateEmptyApplicationBuilder(new());
         builder.Configuration["ConnectionStrings:kv"] = "127.0.0.1:3000,127.0.0.1:3001,127.0.0.1:3002";
@@ -28,17 +28,17 @@ public sealed partial class PageTests
         using var host = builder.Build();
         var json = Value.FromJson(new Cart(["tea"]), host.Services.GetRequiredService<IKeyValueClient>().Json);
         Assert.Equal("""{"items":["tea"]}""", Encoding.UTF8.GetString(json.Bytes.Span));
-        Start(services =>
+        await StartAsync(services =>
         {
             services.AddOrleansKv(cluster => cluster.UseGateways("127.0.0.1:3300", "127.0.0.1:3301", "127.0.0.1:3302"));
         });
-        Start(services =>
+        await StartAsync(services =>
         {
             var configuration = new ConfigurationBuilder()
                 .AddInMemoryCollection([new("OrleansKv:Gateways:0", "127.0.0.1:3300")]).Build();
             services.AddOrleansKv(configuration.GetSection("OrleansKv"));
         });
-        Start(services =>
+        await StartAsync(services =>
         {
             services.AddOrleansKvHttp(o => o.Nodes.Add("127.0.0.1:3000"));
             services.AddOrleansKvDistributedCache(o => o.KeyPrefix = "cache/");
@@ -70,12 +70,12 @@ public sealed partial class PageTests
     }
 
     [Fact]
-    public void Two_clusters_have_nested_sections()
+    public async Task Two_clusters_have_nested_sections()
     {
         var json = Page.Code("json").Single();
         var configuration = new ConfigurationBuilder()
             .AddJsonStream(new MemoryStream(Encoding.UTF8.GetBytes(json))).Build();
-        Start(services =>
+        await StartAsync(services =>
         {
             services.AddOrleansKvHttp(configuration.GetSection("OrleansKv"));
             services.AddKeyedOrleansKvHttp("eu", configuration.GetSection("OrleansKv:Eu"));
@@ -90,14 +90,14 @@ public sealed partial class PageTests
     }
 
     [Fact]
-    public void Clients_use_TLS()
+    public async Task Clients_use_TLS()
     {
-        Start(services =>
+        await StartAsync(services =>
         {
             services.AddOrleansKvHttp("https://10.0.0.1:3000;CaFile=/etc/web/ca.crt;TokenFile=/etc/web/web.token");
         });
         // This machine has no certificates there; connections with such certificates have tests of their own.
-        var e = Assert.ThrowsAny<IOException>(() => Start(services =>
+        var e = await Assert.ThrowsAnyAsync<IOException>(() => StartAsync(services =>
         {
             var certificates = ClusterCertificates.OfClient("/etc/web/certs", cluster: "prod", name: "web");
             services.AddOrleansKv(cluster => cluster
@@ -143,13 +143,13 @@ public sealed partial class PageTests
     }
 
     /// <summary>Builds a host and validates its options, as its start does, without a connection.</summary>
-    private static void Start(Action<IServiceCollection> configure, Action<IServiceProvider>? check = null)
+    private static async Task StartAsync(Action<IServiceCollection> configure, Action<IServiceProvider>? check = null)
     {
         var builder = Host.CreateEmptyApplicationBuilder(new());
         builder.Services.AddLogging();
         configure(builder.Services);
         using var host = builder.Build();
-        host.Services.GetRequiredService<IStartupValidator>().Validate();
+        await host.Services.GetRequiredService<IAsyncStartupValidator>().ValidateAsync();
         check?.Invoke(host.Services);
     }
 

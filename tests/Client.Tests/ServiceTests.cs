@@ -93,17 +93,19 @@ public sealed class ServiceTests
     }
 
     [Fact]
-    public void A_section_with_an_unknown_name_is_refused_with_its_path_for_the_cache_and_over_Orleans()
+    public async Task A_section_with_an_unknown_name_is_refused_with_its_path_for_the_cache_and_over_Orleans()
     {
-        Assert.Contains("'Kv:KeyPrefx'", Refused(s => s.AddOrleansKvDistributedCache(Section(("KeyPrefx", "c:")))));
-        Assert.Contains("'Kv:Nodes'", Refused(s => s.AddOrleansKv(Section(("Nodes:0", "localhost:1")))));
-        Assert.Contains("'Kv:Retry:Dead'", Refused(s => s.AddOrleansKv(Section(("Retry:Dead", "00:00:01")))));
+        Assert.Contains(
+            "'Kv:KeyPrefx'", await RefusedAsync(s => s.AddOrleansKvDistributedCache(Section(("KeyPrefx", "c:")))));
+        Assert.Contains("'Kv:Nodes'", await RefusedAsync(s => s.AddOrleansKv(Section(("Nodes:0", "localhost:1")))));
+        Assert.Contains(
+            "'Kv:Retry:Dead'", await RefusedAsync(s => s.AddOrleansKv(Section(("Retry:Dead", "00:00:01")))));
 
-        static string Refused(Action<IServiceCollection> configure)
+        static async Task<string> RefusedAsync(Action<IServiceCollection> configure)
         {
             using var host = Build(configure);
-            return Assert.Throws<InvalidOperationException>(
-                () => host.Services.GetRequiredService<IStartupValidator>().Validate()).Message;
+            var validator = host.Services.GetRequiredService<IAsyncStartupValidator>();
+            return (await Assert.ThrowsAsync<InvalidOperationException>(() => validator.ValidateAsync())).Message;
         }
     }
 

@@ -107,16 +107,17 @@ public sealed class ClientTests : RespTest
         "redis", "ioredis", "keyv", "@keyv/redis", "rate-limiter-flexible", "redlock", "connect-redis",
         "express-session", "rate-limit-redis", "express-rate-limit", "redis-semaphore", "socket.io",
         "@socket.io/redis-adapter")]
-    public Task The_libraries_for_Node_work() => RunAsync("node", "node.js");
+    // Only require() searches NODE_PATH. The option lets it load the packages that export only ES modules.
+    public Task The_libraries_for_Node_work() => RunAsync("node", "node.js", "--conditions=import");
 
     [PythonFact("redis", "django", "django_redis", "flask_limiter")]
     public Task The_libraries_for_Python_work() => RunAsync(PythonFactAttribute.Program, "python.py");
 
     /// <summary>The script gets two nodes. An error that its library swallows would still be counted.</summary>
-    private async Task RunAsync(string program, string script)
+    private async Task RunAsync(string program, string script, params string[] options)
     {
         var (nodes, file) = (await StartTwoAsync(), Path.Combine(AppContext.BaseDirectory, "Libraries", script));
-        var run = await ProgramRun.EndAsync(new(program, [file, .. nodes.Select(node => node.Address)]));
+        var run = await ProgramRun.EndAsync(new(program, [.. options, file, .. nodes.Select(node => node.Address)]));
         Assert.True(run is { Code: 0, Output: "done" }, $"{run}");
         Assert.Empty(nodes.SelectMany(node => node.Refused.Counts));
     }

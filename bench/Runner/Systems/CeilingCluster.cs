@@ -15,7 +15,7 @@ internal sealed class CeilingCluster(Options options) : Cluster("ceiling", optio
 
     protected override string Command(int node)
     {
-        var program = Path.Combine(options.Root, "bench/Ceiling/bin/Release/net10.0/OrleansKv.Ceiling.dll");
+        var program = Path.Combine(options.Root, "bench/Ceiling/bin/Release/net11.0/OrleansKv.Ceiling.dll");
         var silo = options.Port + 70;
         return $"dotnet '{program}' {Nodes[node].Port} {silo + node} {options.Port + 80 + node} {silo}";
     }

@@ -45,7 +45,7 @@ internal sealed class StoreCluster(Options options, string name = Clusters.Store
     {
         get
         {
-            var built = new DirectoryInfo(Path.Combine(options.Root, "src/Silo/bin/Release/net10.0"));
+            var built = new DirectoryInfo(Options.BuiltFolder(options.Root, "src/Silo"));
             var published = Path.Combine(built.FullName, "publish");
             return built.GetFiles("OrleansKv.*.dll")
                 .All(file => file.LastWriteTimeUtc <= File.GetLastWriteTimeUtc(Path.Combine(published, file.Name)))
@@ -71,7 +71,7 @@ internal sealed class StoreCluster(Options options, string name = Clusters.Store
     /// <summary>Runs a command of kv against this cluster.</summary>
     public Task<(double Seconds, double Megabytes)> KvAsync(string arguments, CancellationToken cancellation = default)
     {
-        var kv = Path.Combine(options.Root, "src/Cli/bin/Release/net10.0/publish/kv.dll");
+        var kv = Path.Combine(Options.BuiltFolder(options.Root, "src/Cli"), "publish/kv.dll");
         return Server.RunAsync(
             $"env KV_HOME='{Home}' KV_CONTEXT=local dotnet '{kv}' {arguments}", Home + "-kv.log", cancellation);
     }

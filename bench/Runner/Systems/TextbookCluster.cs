@@ -85,7 +85,7 @@ internal sealed class TextbookCluster : Cluster
     protected override async Task<bool> IsReadyAsync(int node) => await QueryAsync(node, "silos") == Size;
 
     private string Published(string project, string file) =>
-        Path.Combine(_options.Root, project, "bin/Release/net10.0/publish", file);
+        Path.Combine(_options.Root, project, "bin/Release/net11.0/publish", file);
 
     private int HttpPort(int node) => _options.Port + 170 + node;
 

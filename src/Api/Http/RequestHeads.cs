@@ -12,7 +12,7 @@ namespace OrleansKv.Api.Http;
 /// and parses a head before any admission control sees it, and keeps its strings until it has parsed the next one.
 /// </summary>
 /// <remarks>It wraps the connection's input to see how far the server has read.</remarks>
-internal sealed class RequestHeads(PipeReader input, StoreEngine engine) : PipeReader
+internal sealed class RequestHeads(PipeReader input, PipeWriter output, StoreEngine engine) : PipeReader
 {
     /// <summary>The length of a head that is not charged. It covers ordinary requests.</summary>
     private const int FreeBytes = 1024;
@@ -41,7 +41,7 @@ internal sealed class RequestHeads(PipeReader input, StoreEngine engine) : PipeR
     public static ConnectionDelegate Meter(ConnectionDelegate next, StoreEngine engine) => async connection =>
     {
         var transport = connection.Transport;
-        var heads = new RequestHeads(transport.Input, engine);
+        var heads = new RequestHeads(transport.Input, transport.Output, engine);
         connection.Features.Set(heads);
         connection.Transport = new Duplex(heads, transport.Output);
         try
@@ -77,10 +77,8 @@ internal sealed class RequestHeads(PipeReader input, StoreEngine engine) : PipeR
 
     public override ValueTask<System.IO.Pipelines.ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {
-        if (_isRefused && !_isInRequest && _consumed >= _nextHead)
-            throw new BadHttpRequestException(
-                "The node has no memory for the headers.", StatusCodes.Status503ServiceUnavailable);
-        return ReadOnAsync(cancellationToken);
+        var isHeadRefused = _isRefused && !_isInRequest && _consumed >= _nextHead;
+        return isHeadRefused ? RefuseAsync(cancellationToken) : ReadOnAsync(cancellationToken);
     }
 
     public override bool TryRead(out System.IO.Pipelines.ReadResult result)
@@ -110,6 +108,17 @@ internal sealed class RequestHeads(PipeReader input, StoreEngine engine) : PipeR
         var read = await input.ReadAsync(cancellation);
         _buffer = read.Buffer;
         return read;
+    }
+
+    /// <summary>
+    /// Answers an unfinished head with a 503, and ends the connection. The server itself can reject a head only as the
+    /// client's mistake, which the client would not retry.
+    /// </summary>
+    private async ValueTask<System.IO.Pipelines.ReadResult> RefuseAsync(CancellationToken cancellation)
+    {
+        output.Write("HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\nContent-Length: 0\r\n\r\n"u8);
+        await output.FlushAsync(cancellation);
+        throw new ConnectionAbortedException("The node has no memory for the headers.");
     }
 
     /// <summary>

@@ -32,7 +32,7 @@ internal static partial class ParseErrors
     /// <summary>Rewrites the parser's messages that do not name the cause.</summary>
     private static string Plain(string message, ParseResult parsed)
     {
-        if (message.StartsWith("Required argument missing for command", StringComparison.Ordinal))
+        if (message.StartsWith("Required argument ", StringComparison.Ordinal))
             return Missing(parsed) ?? message;
         // Only numbers are parsed into a type, and the name of the type means nothing to the user.
         if (message.IndexOf(" as expected type", StringComparison.Ordinal) is not (>= 0 and var at)) return message;

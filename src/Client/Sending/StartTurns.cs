@@ -84,8 +84,11 @@ internal sealed class StartTurns(TimeProvider time) : IDisposable
     private async Task HoldAsync(SemaphoreSlim turns, Task work)
     {
         var start = time.GetTimestamp();
-        while (await Task.WhenAny(work, Task.Delay(Step, time)).ConfigureAwait(false) != work)
+        while (true)
         {
+            await work.WaitAsync(Step, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (work.IsCompleted) break;
+
             // In a busy process, the call more likely waits for a processor, and another would only slow it down.
             var held = time.GetElapsedTime(start);
             if (held >= 3 * _usual && (held >= LongestTurn || !IsProcessBusy())) break;

@@ -11,7 +11,7 @@ internal static class JsonContracts
     {
         // Options that can still change return a new contract each time, to which CheckedJson cannot add its checks.
         if (options is { IsReadOnly: false, TypeInfoResolver: not null }) options.MakeReadOnly();
-        if (options.TryGetTypeInfo(typeof(T), out var type)) return (JsonTypeInfo<T>)type;
+        if (options.TryGetTypeInfo<T>(out var type)) return type;
         throw new NotSupportedException(
             $"The JSON options have no metadata for the type {typeof(T)}. List the type in a JsonSerializerContext, "
             + "and set that context as the TypeInfoResolver of the client's Json options. Or use reflection, which "

@@ -1,7 +1,6 @@
 using System.Collections.Frozen;
 using System.Diagnostics.Metrics;
 using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using OpenTelemetry;
@@ -92,7 +91,6 @@ internal sealed class NodeTelemetry : IMetricsText, IDisposable
         if (bool.TryParse(Environment.GetEnvironmentVariable(Disabled), out var isOff) && isOff) return null;
         var telemetry = new NodeTelemetry(disk, version);
         services.AddSingleton<IMetricsText>(telemetry);
-        if (telemetry._traces is not null) services.AddSingleton<IStartupFilter, HttpSpans>();
         return telemetry;
     }
 

@@ -44,7 +44,9 @@ public sealed class ApiNode : IAsyncDisposable
             Intercept = node.CountAsync,
             Configure = builder =>
             {
-                builder.Logging.AddProvider(node.Log);
+                // As in a node, where that category is off.
+                builder.Logging.AddProvider(node.Log)
+                    .AddFilter("Microsoft.AspNetCore.Hosting.Diagnostics", LogLevel.None);
                 if (metrics is not null) builder.Services.AddSingleton(metrics);
             },
         };

@@ -103,11 +103,11 @@ public class Backups
         await using var cluster = await ApiCluster.StartAsync();
         for (var i = 0; i < 3; i++) await cluster.SetAsync("k", new("1"u8.ToArray(), Value.Json));
         var file = cluster.PathOf("backup");
-        var backup = JsonDocument.Parse((await cluster.RunAsync("backup", file, "--json")).Out.ToString()).RootElement;
+        var backup = JsonElement.Parse((await cluster.RunAsync("backup", file, "--json")).Out.ToString());
         Assert.Equal((1, 3), (Number(backup, "keys"), Number(backup, "highestRevision")));
         Assert.Equal(new FileInfo(file).Length, Number(backup, "bytes"));
         var content = (await cluster.RunAsync("restore", file, "--dry-run", "--json")).Out.ToString();
-        var shown = JsonDocument.Parse(content).RootElement;
+        var shown = JsonElement.Parse(content);
         Assert.Equal((1, 3, 0), (Number(shown, "keys"), Number(shown, "highestRevision"), Number(shown, "expired")));
         Assert.Equal(cluster.ClusterId, shown.GetProperty("clusterId").GetString());
         Assert.Equal(BackupHeader.OfOneInstant, Number(shown, "format"));

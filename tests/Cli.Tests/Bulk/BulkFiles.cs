@@ -58,7 +58,7 @@ public class BulkFiles
         var terminal = cluster.Terminal();
         Assert.Equal(1, await terminal.RunAsync("import", file));
         Assert.Equal(["a", "b"], cluster.Entries.Keys.Order().Concat(good == 1 ? ["b"] : []));
-        var failed = JsonDocument.Parse(Assert.Single(File.ReadAllLines(file + ".kv-failed"))).RootElement;
+        var failed = JsonElement.Parse(Assert.Single(File.ReadAllLines(file + ".kv-failed")));
         Assert.Equal(line, failed.GetProperty("line").GetInt32());
     }
 

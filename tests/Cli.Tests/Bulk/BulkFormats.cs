@@ -85,7 +85,7 @@ public class BulkFormats
         Assert.Equal(["a"], cluster.Entries.Keys);
         var said = terminal.Error.ToString().Split('\n');
         Assert.Contains("unknown member \\\"ttl\\\": give", said[0], StringComparison.Ordinal);
-        var refused = JsonDocument.Parse(said[0]).RootElement;
+        var refused = JsonElement.Parse(said[0]);
         Assert.Equal((2, "b"), (refused.GetProperty("line").GetInt32(), refused.GetProperty("key").GetString()));
         Assert.Contains("\"ttl\"", refused.GetProperty("reason").GetString(), StringComparison.Ordinal);
         Assert.Equal(["Imported 1 of 2 lines.", "1 line was rejected."], said[1..3]);
@@ -102,7 +102,7 @@ public class BulkFormats
         var mget = await from.RunAsync("mget", "json", "string", "text", "bytes", "--json");
         using var http = new HttpClient();
         var page = await http.GetStringAsync($"{from.A.Address}/_/keys?values=true");
-        var keys = JsonDocument.Parse(page).RootElement.GetProperty("keys").EnumerateArray();
+        var keys = JsonElement.Parse(page).GetProperty("keys").EnumerateArray();
         var listed = string.Concat(keys.Select(k => k.GetRawText() + "\n"));
 
         await using var to = await ApiCluster.StartAsync();
@@ -135,7 +135,7 @@ public class BulkFormats
         ]);
         Assert.Equal(1, await cluster.Terminal().RunAsync("import", file));
         Assert.Equal(["a", "b"], cluster.Entries.Keys.Order());
-        var failed = JsonDocument.Parse(File.ReadAllText(file + ".kv-failed")).RootElement;
+        var failed = JsonElement.Parse(File.ReadAllText(file + ".kv-failed"));
         Assert.Equal(2, failed.GetProperty("line").GetInt32());
         Assert.Equal(
             "byte 12 of the line (0xE9) is not UTF-8; convert the file, for example with 'iconv -f latin1 -t utf-8', "

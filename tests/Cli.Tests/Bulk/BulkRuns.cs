@@ -150,7 +150,7 @@ public class BulkRuns
         Assert.Equal(1, await cluster.Terminal().RunAsync("import", file));
         Assert.Equal(["a", "d", "g"], cluster.Entries.Keys.Order());
         var failed =
-            File.ReadLines(file + ".kv-failed").Select(l => JsonDocument.Parse(l).RootElement).ToList();
+            File.ReadLines(file + ".kv-failed").Select(l => JsonElement.Parse(l)).ToList();
         Assert.Equal([2, 3, 5, 6, 8, 9], failed.Select(f => f.GetProperty("line").GetInt32()));
         Assert.All(failed, f => Assert.NotEmpty(f.GetProperty("reason").GetString()!));
         Assert.False(File.Exists(file + ".kv-progress"));

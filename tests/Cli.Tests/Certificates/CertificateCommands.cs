@@ -184,7 +184,7 @@ public sealed class CertificateCommands : IDisposable
         Assert.Equal(["ca", "A", "B"], lines.Select(line => line.Split(' ')[0]));
         Assert.Contains("(in 364 days)", lines[1]);
         Assert.Contains("A.prod.orleanskv", lines[1]);
-        var json = JsonDocument.Parse((await OkAsync("show", "--json")).Split('\n')[1]).RootElement;
+        var json = JsonElement.Parse((await OkAsync("show", "--json")).Split('\n')[1]);
         Assert.Contains("node.internal", json.GetProperty("hosts").EnumerateArray().Select(h => h.GetString()));
         _time.Advance(TimeSpan.FromDays(364.5));
         Assert.Contains("(in 12 hours)", await OkAsync("show"));

@@ -73,10 +73,10 @@ public sealed class NamedClusters : IAsyncLifetime
     public async Task The_status_and_the_prompt_are_those_of_the_context()
     {
         await OkAsync("context", "use", "prod");
-        var status = JsonDocument.Parse(await OkAsync("status", "--json")).RootElement;
+        var status = JsonElement.Parse(await OkAsync("status", "--json"));
         Assert.Equal(_prod.A.Address, status.EnumerateArray().Single().GetProperty("url").GetString());
         Assert.Equal("prod", await OkAsync([], [], "GET who\n"));
-        var local = JsonDocument.Parse(await OkAsync("server", "status", "--json")).RootElement;
+        var local = JsonElement.Parse(await OkAsync("server", "status", "--json"));
         Assert.Equal(2, local.GetArrayLength());
         await RefusedAsync("the context 'prod' is in use", "status", "A");
     }

@@ -70,7 +70,7 @@ public sealed class RemoteNodes : IDisposable
     {
         await using var cluster = await ApiCluster.StartAsync(2);
         var shown = (await cluster.RunAsync("status", "--wait", "--json")).Out.ToString();
-        Assert.Equal(2, JsonDocument.Parse(shown).RootElement.GetArrayLength());
+        Assert.Equal(2, JsonElement.Parse(shown).GetArrayLength());
     }
 
     private static ClusterStatus Status(bool isReady, bool hasCaughtUp) => new(

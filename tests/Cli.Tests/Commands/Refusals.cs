@@ -95,7 +95,7 @@ public class Refusals
             """{"status":404,"key":"missing","value":null,"error":"not-found","detail":"""
             + "\"No such key: missing\"}",
             lines[0]);
-        Assert.Equal("v", JsonDocument.Parse(lines[1]).RootElement.GetProperty("value").GetString());
+        Assert.Equal("v", JsonElement.Parse(lines[1]).GetProperty("value").GetString());
         Assert.Empty(terminal.Error.ToString());
     }
 

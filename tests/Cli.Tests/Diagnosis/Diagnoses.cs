@@ -218,7 +218,7 @@ public class Diagnoses
             """);
         var json = cluster.Terminal();
         Assert.Equal(7, await json.RunAsync("doctor", "--json", "--server", cluster.B.Address));
-        var found = JsonDocument.Parse($"{json.Out}").RootElement[0];
+        var found = JsonElement.Parse($"{json.Out}")[0];
         Assert.True(found.GetProperty("isUrgent").GetBoolean());
         Assert.Contains("is down", found.GetProperty("problem").GetString(), StringComparison.Ordinal);
     }

@@ -35,7 +35,7 @@ public sealed class LocalNodes : IAsyncLifetime
             "B is already running", (await RunAsync(0, "up", "--detach")).Out.ToString(), StringComparison.Ordinal);
         await RunAsync(0, "set", "k", "v", "--server", "B");
 
-        var status = JsonDocument.Parse((await RunAsync(0, "status", "--json")).Out.ToString()).RootElement;
+        var status = JsonElement.Parse((await RunAsync(0, "status", "--json")).Out.ToString());
         Assert.Equal(
             3, status.EnumerateArray().Count(n => n.GetProperty("status").GetProperty("ready").GetBoolean()));
         var down = await RunAsync(0, "down");
@@ -215,7 +215,7 @@ public sealed class LocalNodes : IAsyncLifetime
         Assert.All(before.Zip(Pids()), pids => Assert.True(pids.Second is not null && pids.First != pids.Second));
 
         var json = Lines(await RunAsync(0, "restart", "--rolling", "--json"))
-            .Select(line => JsonDocument.Parse(line).RootElement).ToArray();
+            .Select(line => JsonElement.Parse(line)).ToArray();
         Assert.Equal(["A", "B", "C"], json.Select(node => node.GetProperty("node").GetString()));
         Assert.All(json, node => Assert.Equal("restarted", node.GetProperty("state").GetString()));
     }

@@ -20,7 +20,7 @@ public class Statuses
         Assert.Contains(cluster.A.Address, elsewhere.Out.ToString(), StringComparison.Ordinal);
         var json = new FakeTerminal { Environment = { ["KV_HOME"] = "/no/such/home" } };
         Assert.Equal(0, await json.RetryAsync("server", "status", "--server", cluster.A.Address, "--json"));
-        Assert.Equal("A", JsonDocument.Parse(json.Out.ToString()).RootElement[0].GetProperty("node").GetString());
+        Assert.Equal("A", JsonElement.Parse(json.Out.ToString())[0].GetProperty("node").GetString());
         var prompt = new FakeTerminal { Input = "STATUS\n", Environment = { ["KV_HOME"] = "/no/such/home" } };
         Assert.Equal(0, await prompt.RetryAsync("--server", address));
         Assert.Contains("ready", prompt.Out.ToString(), StringComparison.Ordinal);

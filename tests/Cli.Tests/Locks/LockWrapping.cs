@@ -50,8 +50,8 @@ public class LockWrapping
             cat >tools/dotnet <<END
             #!/bin/bash
             case \$1 in
-              --list-sdks) echo 10.0.100 ;;
-              build) mkdir -p "\$2/bin/Release/net10.0/publish" && touch "\$_/kv.dll" ;;
+              --list-sdks) echo 11.0.100 ;;
+              build) mkdir -p "\$2/bin/Release/net11.0/publish" && touch "\$_/kv.dll" ;;
               *) shift; exec $(printf "'%s' " "$@") "\$@" ;;
             esac
             END

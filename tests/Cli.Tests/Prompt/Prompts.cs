@@ -201,8 +201,8 @@ public class Prompts
         var terminal = cluster.Terminal("set k v\nget none\nincr n\nttl k\nkeys\n");
         Assert.Equal(2, await terminal.RunAsync("--json"));
         foreach (var line in terminal.Out.ToString().Split('\n', StringSplitOptions.RemoveEmptyEntries))
-            Assert.Equal(JsonValueKind.Object, JsonDocument.Parse(line).RootElement.ValueKind);
-        var error = JsonDocument.Parse(terminal.Error.ToString()).RootElement;
+            Assert.Equal(JsonValueKind.Object, JsonElement.Parse(line).ValueKind);
+        var error = JsonElement.Parse(terminal.Error.ToString());
         Assert.Equal("not-found", error.GetProperty("error").GetString());
     }
 

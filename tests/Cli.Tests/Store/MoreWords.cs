@@ -42,7 +42,7 @@ public class MoreWords
         var touched = await cluster.RunAsync("touch", "k", "600");
         Assert.Equal("expires in 600 s, revision 2\n", touched.Out.ToString());
         var shown = await cluster.RunAsync("ttl", "k", "--json");
-        var left = JsonDocument.Parse(shown.Out.ToString()).RootElement;
+        var left = JsonElement.Parse(shown.Out.ToString());
         Assert.InRange(left.GetProperty("ttl").GetDouble(), 500, 600);
         Assert.Equal("never expires, revision 3\n", (await cluster.RunAsync("persist", "k")).Out.ToString());
         Assert.Equal("v", Encoding.UTF8.GetString(cluster.Entries["k"].Bytes));
@@ -176,7 +176,7 @@ public class MoreWords
         Assert.Equal(1, await json.RunAsync("nonsense", "--json"));
         Assert.Equal(
             "refused",
-            JsonDocument.Parse(json.Error.ToString()).RootElement.GetProperty("error").GetString());
+            JsonElement.Parse(json.Error.ToString()).GetProperty("error").GetString());
         Assert.Empty(json.Out.ToString());
     }
 
@@ -196,7 +196,7 @@ public class MoreWords
         {
             var lines = (await cluster.RunAsync([.. command, "--json"])).Out.ToString().TrimEnd().Split('\n');
             Assert.All(
-                lines, l => Assert.Equal(JsonValueKind.Object, JsonDocument.Parse(l).RootElement.ValueKind));
+                lines, l => Assert.Equal(JsonValueKind.Object, JsonElement.Parse(l).ValueKind));
         }
     }
 }

@@ -80,13 +80,13 @@ public class OneShot
     {
         await using var cluster = await ApiCluster.StartAsync();
         var output = (await cluster.RunAsync("set", "k", "v", "--json")).Out.ToString();
-        var set = JsonDocument.Parse(output).RootElement;
+        var set = JsonElement.Parse(output);
         Assert.Equal(
             (1, true), (set.GetProperty("revision").GetInt64(), set.GetProperty("created").GetBoolean()));
 
         var terminal = cluster.Terminal();
         Assert.Equal(3, await terminal.RunAsync("set", "k", "v", "--if-absent", "--json"));
-        var error = JsonDocument.Parse(terminal.Error.ToString()).RootElement;
+        var error = JsonElement.Parse(terminal.Error.ToString());
         Assert.Equal("condition-failed", error.GetProperty("error").GetString());
         Assert.Equal(1, error.GetProperty("revision").GetInt64());
     }

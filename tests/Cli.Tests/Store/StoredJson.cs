@@ -88,7 +88,7 @@ public class StoredJson
         {
             var line = (await cluster.RunAsync(command)).Out.ToString().TrimEnd('\n');
             Assert.DoesNotContain('\n', line);
-            var value = JsonDocument.Parse(line).RootElement.GetProperty("value");
+            var value = JsonElement.Parse(line).GetProperty("value");
             Assert.Equal("{ \"a\": 1}", value.GetRawText());
         }
         Assert.Equal("{\n\"a\":\n1}", (await cluster.RunAsync("get", "k")).Out.ToString());

@@ -139,8 +139,8 @@ internal sealed class ApiCluster : IAsyncDisposable, IClusterControl
         A.Fault = _ => Task.FromResult(false);
     }
 
-    public static long SavedLines(string file) => JsonDocument.Parse(File.ReadAllText(Checkpoint.PathFor(file)))
-        .RootElement.GetProperty("done").GetProperty("lines").GetInt64();
+    public static long SavedLines(string file) => JsonElement.Parse(File.ReadAllText(Checkpoint.PathFor(file)))
+        .GetProperty("done").GetProperty("lines").GetInt64();
 
     public async ValueTask DisposeAsync()
     {

@@ -1,7 +1,6 @@
 using System.Collections.ObjectModel;
 using System.Diagnostics;
 using System.Net.Http.Json;
-using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using OpenTelemetry;
 using OpenTelemetry.Trace;
@@ -50,6 +49,9 @@ public sealed class TraceTests(SiloCluster cluster) : SiloTest(cluster)
         string[] way = ["accept A", "accept B", "grain B", "owner B", "forward B", "PUT ", "set "];
         var commit = Commits().Single(span => NodeOf(span) == "A");
         Assert.Equal(way, Ancestors(commit, all).Select(span => $"{span.DisplayName} {NodeOf(span)}"));
+        var request = all.Single(span => span.DisplayName == "PUT");
+        Assert.Equal("PUT", request.GetTagItem("http.request.method"));
+        Assert.Equal(200, request.GetTagItem("http.response.status_code"));
         Assert.DoesNotContain(all, span => span.TagObjects.Any(tag => $"{tag.Value}".Contains(key)));
     }
 
@@ -112,7 +114,6 @@ public sealed class TraceTests(SiloCluster cluster) : SiloTest(cluster)
         {
             DisposesEngine = false,
             View = node,
-            Configure = builder => builder.Services.AddSingleton<IStartupFilter, HttpSpans>(),
         };
         await api.StartAsync();
         return api;

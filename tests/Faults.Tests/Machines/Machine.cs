@@ -108,7 +108,7 @@ internal sealed class Machine : IAsyncDisposable
         if (!File.Exists("/lib/systemd/systemd")) return "systemd is missing";
         if (!File.ReadAllText("/proc/filesystems").Contains("\toverlay")) return "the kernel has no overlay mounts";
         if (!File.ReadAllText("/proc/mounts").Contains(" cgroup2 ")) return "no control groups (version 2) are mounted";
-        var built = Path.Combine(Repository.Root, "src", "Silo", "bin", "Release", "net10.0", "publish");
+        var built = Path.Combine(Repository.Root, "src", "Silo", "bin", "Release", "net11.0", "publish");
         return Directory.Exists(built) ? null : "the precompiled node is missing: dotnet publish src/Silo";
     }
 }

@@ -147,7 +147,7 @@ internal sealed class TestNetwork : Surroundings, IDisposable
         }
     }
 
-    private void Pass(Span<byte> packet, Tunnel to, Wire wire)
+    private void Pass(ReadOnlySpan<byte> packet, Tunnel to, Wire wire)
     {
         if (wire.IsCut || UsesAny(packet, wire.CutPorts) || Chance(wire.Loss)) return;
         if (wire.Delay == default) to.Write(packet);

@@ -16,7 +16,7 @@ public sealed class PackedApplicationTests
         <Project Sdk="Microsoft.NET.Sdk">
           <PropertyGroup>
             <OutputType>Exe</OutputType>
-            <TargetFramework>net10.0</TargetFramework>
+            <TargetFramework>net11.0</TargetFramework>
             <ImplicitUsings>enable</ImplicitUsings>
             <UseAppHost>false</UseAppHost>
             <RestorePackagesPath>../restored</RestorePackagesPath>
@@ -120,7 +120,7 @@ public sealed class PackedApplicationTests
         await File.WriteAllTextAsync(folder["Directory.Build.props"], """
             <Project>
               <PropertyGroup>
-                <TargetFramework>net10.0</TargetFramework>
+                <TargetFramework>net11.0</TargetFramework>
                 <ImplicitUsings>enable</ImplicitUsings>
                 <Nullable>enable</Nullable>
                 <RestorePackagesPath>../restored</RestorePackagesPath>

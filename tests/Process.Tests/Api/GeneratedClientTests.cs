@@ -13,7 +13,7 @@ public sealed class GeneratedClientTests : IAsyncLifetime
         <Project Sdk="Microsoft.NET.Sdk">
           <PropertyGroup>
             <OutputType>Exe</OutputType>
-            <TargetFramework>net10.0</TargetFramework>
+            <TargetFramework>net11.0</TargetFramework>
             <ImplicitUsings>enable</ImplicitUsings>
             <RunAnalyzers>false</RunAnalyzers>
             <NuGetAudit>false</NuGetAudit>

@@ -15,11 +15,11 @@ public sealed class ScriptTests : IDisposable
     private const string Dotnet = """
         #!/bin/sh
         case $1 in
-          --list-sdks) echo '10.0.100 [/usr/share/dotnet/sdk]' ;;
+          --list-sdks) echo '11.0.100 [/usr/share/dotnet/sdk]' ;;
           build)
             echo "$2" >>"$BUILDS"
             [ -e "$2" ] && [ -w "$HOME" ] || exit 1
-            cli=${2%/*}/Cli/bin/Release/net10.0/publish node=${2%/*}/Silo/bin/Release/net10.0
+            cli=${2%/*}/Cli/bin/Release/net11.0/publish node=${2%/*}/Silo/bin/Release/net11.0
             [ "${2##*/}" = Silo ] || { mkdir -p "$cli" && touch "$cli/kv.dll"; }
             [ "${2##*/}" = Cli ] || { mkdir -p "$node" && touch "$node/OrleansKv.Silo.dll"; }
             [ -z "$LEAVES" ] || { sleep 600 & until [ "$(wc -l <"$LEAVES")" -ge 2 ]; do :; done; }

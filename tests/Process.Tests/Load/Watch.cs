@@ -116,7 +116,7 @@ internal sealed class Watch : IAsyncDisposable
             else if (line.StartsWith("data: ", StringComparison.Ordinal)) data += line[6..];
             else if (line.Length == 0)
             {
-                if (data.Length > 0) Take(name, JsonDocument.Parse(data).RootElement);
+                if (data.Length > 0) Take(name, JsonElement.Parse(data));
                 (_token, name, data) = (id, "", "");
             }
         }

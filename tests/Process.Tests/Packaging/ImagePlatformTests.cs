@@ -32,7 +32,7 @@ public sealed class ImagePlatformTests : IDisposable
               <Import Project="{Repository.Root}/src/ReadyToRun.props" />
               <Import Project="{Repository.Root}/src/Silo/Container.props" />
               <PropertyGroup>
-                <TargetFramework>net10.0</TargetFramework>
+                <TargetFramework>net11.0</TargetFramework>
                 <OutputType>Exe</OutputType>
                 <UseAppHost>false</UseAppHost>
               </PropertyGroup>
@@ -53,8 +53,8 @@ public sealed class ImagePlatformTests : IDisposable
 
     private (string, DateTime)[] OwnFiles() =>
     [
-        .. Directory.GetFiles(_folder["bin/Release/net10.0"])
-            .Concat(Directory.GetFiles(_folder["bin/Release/net10.0/publish"]))
+        .. Directory.GetFiles(_folder["bin/Release/net11.0"])
+            .Concat(Directory.GetFiles(_folder["bin/Release/net11.0/publish"]))
             .Order(StringComparer.Ordinal).Select(file => (file, File.GetLastWriteTimeUtc(file))),
     ];
 

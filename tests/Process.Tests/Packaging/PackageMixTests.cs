@@ -47,7 +47,7 @@ public sealed class PackageMixTests
             await File.WriteAllTextAsync(Path.Combine(project, "mix.csproj"), $"""
                 <Project Sdk="Microsoft.NET.Sdk">
                   <PropertyGroup>
-                    <TargetFramework>net10.0</TargetFramework>
+                    <TargetFramework>net11.0</TargetFramework>
                     <RestorePackagesPath>../restored</RestorePackagesPath>
                     <NuGetAudit>false</NuGetAudit>
                   </PropertyGroup>

@@ -13,7 +13,7 @@ public sealed class PackageTests(InstalledTool tool) : IClassFixture<InstalledTo
         <Project Sdk="Microsoft.NET.Sdk">
           <PropertyGroup>
             <OutputType>Exe</OutputType>
-            <TargetFramework>net10.0</TargetFramework>
+            <TargetFramework>net11.0</TargetFramework>
             <ImplicitUsings>enable</ImplicitUsings>
             <UseAppHost>false</UseAppHost>
             <RestorePackagesPath>packages</RestorePackagesPath>
@@ -135,7 +135,7 @@ public sealed class PackageTests(InstalledTool tool) : IClassFixture<InstalledTo
         foreach (var file in new[] { "README.md", "icon.png", "LICENSE" }) Assert.Contains(file, files);
         if (name.StartsWith("OrleansKv.Tool", StringComparison.Ordinal)) return;
         if (name is "OrleansKv.Client.Http" or "OrleansKv.Client.Abstractions") return; // they have no code
-        Assert.Contains($"lib/net10.0/{name}.xml", files);
+        Assert.Contains($"lib/net11.0/{name}.xml", files);
         Assert.True(File.Exists(Path.ChangeExtension(package, "snupkg")), $"{name} has no symbols.");
     }
 

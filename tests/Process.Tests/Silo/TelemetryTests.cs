@@ -36,7 +36,7 @@ public sealed class TelemetryTests(ITestOutputHelper output) : ClusterTest(outpu
         collector.Close();
         await collecting;
 
-        Assert.All(process.Output, line => JsonDocument.Parse(line).RootElement.GetProperty("Message"));
+        Assert.All(process.Output, line => JsonElement.Parse(line).GetProperty("Message"));
         Assert.DoesNotContain(
             "confidential", string.Concat([scrape, .. _received.Values, .. process.Output]), StringComparison.Ordinal);
     }

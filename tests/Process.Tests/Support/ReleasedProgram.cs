@@ -89,13 +89,16 @@ internal sealed record ReleasedProgram(string Node, string Command, string? Http
         // Releases after 0.6 have no sample of the HTTP client, so the sample of 0.6 is built against their client.
         if (!Directory.Exists(Path.Combine(sources, "samples/HttpClient")))
             await RunAsync("git", "-C", sources, "checkout", "--quiet", Level5, "--", "samples/HttpClient");
+        // Releases before 2.0 were made for .NET 10. They keep that target, but use this machine's SDK and runtime.
+        File.Delete(Path.Combine(sources, "global.json"));
         var solution = Path.Combine(sources, "released.slnx");
         var projects = Projects.Select(project => $"<Project Path='{project}/{Path.GetFileName(project)}.csproj' />");
         await File.WriteAllTextAsync(solution, $"<Solution>{string.Concat(projects)}</Solution>");
         // The first release asks for a version of Orleans that is no longer served.
         await RunAsync(
             "dotnet", "build", solution, "-v", "quiet", "--nologo", "-p:OrleansVersion=10.4.2", "-p:NuGetAudit=false",
-            "-p:RunAnalyzers=false", "-p:EnforceCodeStyleInBuild=false", "-p:TreatWarningsAsErrors=false");
+            "-p:RunAnalyzers=false", "-p:EnforceCodeStyleInBuild=false", "-p:TreatWarningsAsErrors=false",
+            "-p:RollForward=Major");
         await File.WriteAllTextAsync(Path.Combine(sources, "built"), "");
     }
 

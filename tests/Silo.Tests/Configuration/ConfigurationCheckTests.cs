@@ -123,7 +123,7 @@ public sealed class ConfigurationCheckTests : IDisposable
         var config = File($$"""{ {{content}}, "insecure": true }""");
         var (code, output, _) = Check(["--config", config, "--json"]);
         Assert.Equal(0, code);
-        var warnings = JsonDocument.Parse(output).RootElement.GetProperty("warnings").EnumerateArray();
+        var warnings = JsonElement.Parse(output).GetProperty("warnings").EnumerateArray();
         Assert.Contains(warnings, found => found.GetString()!.Contains(warning, StringComparison.Ordinal));
     }
 

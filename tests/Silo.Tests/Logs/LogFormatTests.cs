@@ -19,7 +19,7 @@ public sealed class LogFormatTests
         foreach (var line in (string[])[Line(LogFormat.Json), NodeLogging.LastLine(Noon, "a\nb", LogFormat.Json)])
         {
             Assert.Single(line.TrimEnd().Split('\n'));
-            var json = JsonDocument.Parse(line).RootElement;
+            var json = JsonElement.Parse(line);
             Assert.Matches(@"^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$", json.GetProperty("Timestamp").GetString());
             Assert.Equal("Error", json.GetProperty("LogLevel").GetString());
             Assert.Equal(106, json.GetProperty("EventId").GetInt32());

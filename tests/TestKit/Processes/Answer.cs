@@ -23,7 +23,7 @@ public sealed record Answer(int Status, string Body, long? Revision, bool TellsW
     public DateTimeOffset? ExpiresAt() =>
         Json().TryGetProperty("expiresAt", out var time) ? time.Deserialize<DateTimeOffset?>() : null;
 
-    public JsonElement Json() => JsonDocument.Parse(Body).RootElement;
+    public JsonElement Json() => JsonElement.Parse(Body);
 
     public static Answer None(Exception why) => new(0, why.Message, null, false);
 

@@ -4,9 +4,9 @@ namespace OrleansKv.TestKit.Processes;
 public static class Repository
 {
 #if DEBUG
-    private const string Built = "Debug/net10.0", Published = Built;
+    private const string Built = "Debug/net11.0", Published = Built;
 #else
-    private const string Built = "Release/net10.0", Published = $"{Built}/publish";
+    private const string Built = "Release/net11.0", Published = $"{Built}/publish";
 #endif
 
     public static readonly string Root = FindRoot();

@@ -71,7 +71,11 @@ internal sealed class EtcdInstance(IPEndPoint member) : IInstance
     {
         await GrantAsync(LockLife);
         var holding = HoldAsync();
-        while (await Task.WhenAny(holding, Task.Delay(LockLife / 3)) != holding) await KeepAliveAsync();
+        while (!holding.IsCompleted)
+        {
+            await holding.WaitAsync(LockLife / 3).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!holding.IsCompleted) await KeepAliveAsync();
+        }
         await holding;
 
         async Task HoldAsync()
