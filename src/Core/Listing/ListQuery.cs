@@ -64,7 +64,7 @@ public enum ListMode
 
     /// <summary>
     /// Only <see cref="ListResult.Count"/>: no value is read, and the limit does not apply. A key that is created or
-    /// deleted meanwhile, or has just expired, may or may not be counted.
+    /// deleted meanwhile may or may not be counted.
     /// </summary>
     Count = 1,
 

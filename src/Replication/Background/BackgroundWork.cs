@@ -74,6 +74,7 @@ internal sealed class BackgroundWork
             IsBehind = () => !CatchUp.IsCurrent,
             Yielding = () => operations.Owners.Yielding | cluster.Replicas.Unfit,
         };
+        operations.Lister.FindOverdue = _expirer.FindOverdue;
         if (replica.Store is RocksStore rocks && options.ScrubBytes is > 0 and var rate)
             Scrubber = new(rocks, cluster, rate, log, replica.Fail);
         if (replica.Store is RocksStore onDisk) _files = new(onDisk, cluster, log);

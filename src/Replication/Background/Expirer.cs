@@ -45,9 +45,14 @@ internal sealed class Expirer
     /// </summary>
     private const int Parallel = 256;
 
+    /// <summary>The most keys that <see cref="FindOverdue"/> reads from the replica.</summary>
+    private const int MaxChecked = 10_000;
+
     private readonly Replica _replica;
     private readonly KeyMaintenance _store;
     private readonly ClusterContext _cluster;
+
+    /// <summary>The keys that are due next. Also the lock for changes of <see cref="_running"/>.</summary>
     private readonly ExpiryQueue _expiries;
     private readonly ExpiryWalk _walk;
     private readonly ExpiryTurns _turns;
@@ -116,10 +121,12 @@ internal sealed class Expirer
         {
             while (!cancellation.IsCancellationRequested)
             {
-                TakeAnnounced();
+                lock (_expiries) TakeAnnounced();
                 _begun.Clear();
                 await RemoveFinishedAsync();
-                if (_cluster.Node.HasVote) Step();
+                if (_cluster.Node.HasVote)
+                    lock (_expiries)
+                        Step();
                 await PauseAsync(cancellation);
             }
         }
@@ -128,6 +135,23 @@ internal sealed class Expirer
             _replica.Committed -= NoteCommit;
             _walk.Restart(); // the next run must find the keys that this one dropped, and those committed in between
         }
+    }
+
+    /// <summary>The keys of a range whose values this replica still holds, although they have expired.</summary>
+    public IEnumerable<Key> FindOverdue(KeySpan range)
+    {
+        var now = Now;
+        Key[] queued;
+
+        // A key that waits for this node's turn is queued for later than its expiry.
+        lock (_expiries)
+            queued =
+            [
+                .. _announced.Where(one => one.At <= now).Select(one => one.Key).Concat(_running.Keys)
+                    .Concat(_expiries.DueBy(now + ExpiryTurns.LongestWait))
+                    .Where(key => range.Contains(key.Text)).Distinct().Take(MaxChecked),
+            ];
+        return queued.Where(key => _replica.TryReadLocal(key)?.IsOverdue(now) is true);
     }
 
     /// <summary>
@@ -200,7 +224,7 @@ internal sealed class Expirer
         foreach (var (key, task) in _running)
         {
             if (!task.IsCompleted) continue;
-            _running.Remove(key);
+            lock (_expiries) _running.Remove(key);
             try
             {
                 await task;

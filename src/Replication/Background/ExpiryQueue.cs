@@ -49,6 +49,10 @@ internal sealed class ExpiryQueue(int smallestBound)
         if (_dueAt.Count >= 2 * Bound) Trim();
     }
 
+    /// <summary>The keys that are due by a time, in no order. They stay in the queue.</summary>
+    public IEnumerable<Key> DueBy(long time) =>
+        EarliestDue > time ? [] : _dueAt.Where(pair => pair.Value <= time).Select(pair => pair.Key);
+
     /// <summary>Removes a key that is due.</summary>
     public bool TryTake(long now, out Key key)
     {

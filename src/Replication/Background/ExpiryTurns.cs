@@ -12,6 +12,9 @@ namespace OrleansKv.Replication.Background;
 /// <param name="yielding">The nodes that own no keys at present.</param>
 internal sealed class ExpiryTurns(ClusterContext cluster, Func<NodeSet> yielding)
 {
+    /// <summary>The most milliseconds that a node waits for its turn.</summary>
+    public const int LongestWait = ((Limits.Voters - 1) * TakeoverDelay) + TakeoverJitter;
+
     /// <summary>Milliseconds that a node waits for each node ahead of it in a key's order.</summary>
     private const int TakeoverDelay = 1500;
 

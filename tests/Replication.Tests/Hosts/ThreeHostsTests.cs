@@ -21,6 +21,25 @@ public sealed class ThreeHostsTests
     }
 
     [Fact]
+    public async Task A_count_leaves_out_the_keys_that_have_just_expired()
+    {
+        await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
+        var host = cluster["B"];
+        await Task.WhenAll(Enumerable.Range(0, 50).Select(i => WriteAsync($"k/{i}", ttl: 50)));
+        var expiry = host.Cluster.StoreTime.OwnUnixNow + 50;
+        await WriteAsync("k/kept", ttl: 0);
+        await Poll.UntilAsync("they have expired", () => host.Cluster.StoreTime.Median.Earliest > expiry);
+        var counted = await host.Store.ListAsync(new("k/", null, 1) { Mode = ListMode.Count }, default);
+        Assert.Equal(1, counted.Count);
+
+        async Task WriteAsync(string key, int ttl)
+        {
+            Assert.IsType<WriteResult.Committed>(await cluster.SetAsync("A", key, "v", ttl));
+            await Poll.UntilAsync("B has stored it", () => host.Replica.ReadLocal(Key.From(key)) is not null);
+        }
+    }
+
+    [Fact]
     public async Task A_cluster_of_one_serves_by_itself()
     {
         await using var cluster = await HostCluster.FormedAsync("A");

@@ -1,6 +1,7 @@
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Peers;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Operations.Listing;
 
@@ -35,6 +36,9 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
 
     internal QuorumScan Scan { get; } = new(cluster);
 
+    /// <summary>Finds the keys of a range that have expired at this node's replica, but are not deleted yet.</summary>
+    internal Func<KeySpan, IEnumerable<Key>> FindOverdue { get; set; } = _ => [];
+
     internal SharedPages Pages => field ??= new(cluster.Time, Scan.NextPresentAsync);
 
     /// <summary>
@@ -48,6 +52,7 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
         var values = page.IsCount ? Limits.PageKeys : query.Limit;
         var rescans = 0;
         var deadline = cluster.Clock.Deadline;
+        if (page.IsCount) await ExpireAsync(rest, page.Enough, cancellation);
         for (; !cluster.Clock.IsPast(deadline); values = Math.Min(Growth * values, Limits.PageKeys))
         {
             if (await NextAsync(page, rest, values).WaitAsync(cancellation) is not { } candidates) break;
@@ -61,6 +66,19 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
             rest = more;
         }
         return NoMajority;
+    }
+
+    /// <summary>
+    /// Reads the expired keys of a range, which deletes them (rule R25). A count compares only the names of keys, and
+    /// would include these until the background work reaches them.
+    /// </summary>
+    private async Task ExpireAsync(KeySelection keys, long until, CancellationToken cancellation)
+    {
+        foreach (var overdue in FindOverdue(keys.Span).Where(key => keys.ShowsSystem || !key.IsSystem).Chunk(Parallel))
+        {
+            if (cluster.Clock.Now >= until) return;
+            await Task.WhenAll(overdue.Select(read)).WaitAsync(cancellation);
+        }
     }
 
     /// <summary>
