@@ -49,10 +49,10 @@ public static class ChangeRules
     {
         var start = entry.Value?.Bytes ?? default;
         var type = (entry.Value ?? end).ContentType;
-        if (IsJson(type))
+        if (ValueJson.IsBasedOnJson(type))
             return Update.Refuse(new WriteResult.WrongType(
                 "JSON cannot be appended to: store the value as text or bytes; nothing was changed."));
-        if (IsJson(end.ContentType))
+        if (ValueJson.IsBasedOnJson(end.ContentType))
             return Update.Refuse(new WriteResult.WrongType(
                 "JSON cannot be appended: send it with a type such as text/plain; nothing was changed."));
         var length = start.Length + end.Bytes.Length;
@@ -63,10 +63,6 @@ public static class ChangeRules
         var joined = AppendBuffer.Join(start, end.Bytes.Span);
         return new(new Value(joined, type), KeptExpiry(change, entry), length);
     }
-
-    /// <summary>Whether a media type is JSON, or is based on it.</summary>
-    public static bool IsJson(string type) => type.Split(';')[0].Trim() is var bare
-        && (ValueJson.IsJson(bare) || bare.EndsWith("+json", StringComparison.OrdinalIgnoreCase));
 
     /// <summary>
     /// The expiry after an increment or an append. An existing key keeps its expiry; a new key gets the change's.

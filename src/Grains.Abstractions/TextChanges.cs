@@ -15,7 +15,7 @@ internal static class TextChanges
         KeyChange.From(Change.Set(NewId(), Value.FromText(value, nameof(value))));
 
     /// <summary>Replaces the bytes of an existing key by a compare-and-set that keeps its expiry and type.</summary>
-    /// <exception cref="ArgumentException">The key holds JSON, and the new value is not JSON.</exception>
+    /// <exception cref="ArgumentException">The new value does not fit the key's media type.</exception>
     public static async Task<KeyWrite> UpdateAsync(
         Value value, Func<CancellationToken, Task<KeyRead>> get,
         Func<KeyChange, CancellationToken, Task<KeyWrite>> change, CancellationToken cancellation)
@@ -25,9 +25,8 @@ internal static class TextChanges
             var read = await ResultOfAsync(get(cancellation));
             if (read is ReadResult.Unavailable(var reason)) return KeyWrite.From(new WriteResult.NotApplied(reason));
             if (read is not ReadResult.Found found) return KeyWrite.From(new WriteResult.ConditionFailed(null));
-            if (ValueJson.IsJson(found.Value.ContentType) && !ValueJson.IsWellFormed(value.Bytes.Span))
-                throw new ArgumentException(
-                    "The key holds JSON, and the text is not JSON: use SetAsync to change its type.", nameof(value));
+            if (KeptType.ProblemOf(found.Value.ContentType, value.Bytes.Span, isText: true) is { } problem)
+                throw new ArgumentException($"{problem} Use SetAsync to change its type.", nameof(value));
 
             var set = Change.Set(
                 NewId(), new(value.Bytes, found.Value.ContentType), Condition.At(found.Revision),

@@ -47,7 +47,8 @@ internal sealed record Content(ReadOnlyMemory<byte> Bytes, string Type)
     /// <summary>The word for this content in error messages.</summary>
     public string Noun { get; init; } = "value";
 
-    private bool IsFile { get; init; }
+    /// <summary>Whether the bytes come from a file or a pipe.</summary>
+    public bool IsFile { get; private init; }
 
     /// <exception cref="CliException">It is longer than any value may be.</exception>
     public Content Fitting() => Bytes.Length <= Limits.ValueBytes ? this : throw TooLong();

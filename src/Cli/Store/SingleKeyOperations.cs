@@ -171,7 +171,10 @@ internal sealed class SingleKeyOperations(CommandContext context)
     {
         try
         {
-            return content.As(current.ContentType ?? Value.Binary).ToValue();
+            var value = content.As(current.ContentType ?? Value.Binary).ToValue();
+            return KeptType.ProblemOf(value.ContentType, value.Bytes.Span, isText: !content.IsFile) is { } problem
+                ? throw CliException.Usage(problem)
+                : value;
         }
         catch (CliException e)
         {

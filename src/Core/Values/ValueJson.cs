@@ -33,6 +33,10 @@ internal static class ValueJson
         contentType.AsSpan().Trim().StartsWith(Value.Json, StringComparison.OrdinalIgnoreCase)
         && contentType.AsSpan().Trim()[Value.Json.Length..].TrimStart() is "" or [';', ..];
 
+    /// <summary>Whether a media type is JSON, or is based on it, as application/ld+json is.</summary>
+    public static bool IsBasedOnJson(string type) =>
+        IsJson(type) || type.Split(';')[0].Trim().EndsWith("+json", StringComparison.OrdinalIgnoreCase);
+
     /// <summary>
     /// Whether a value is JSON that begins or ends with white space, which a member of a JSON request cannot carry.
     /// </summary>

@@ -120,7 +120,7 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
     /// </summary>
     public static Value StringOf(ReadOnlyMemory<byte> bytes, string formerType) =>
         formerType is Value.PlainText or Value.Binary
-        || (ChangeRules.IsJson(formerType) && !(Utf8.IsValid(bytes.Span) && ValueJson.IsWellFormed(bytes.Span)))
+        || (ValueJson.IsBasedOnJson(formerType) && !(Utf8.IsValid(bytes.Span) && ValueJson.IsWellFormed(bytes.Span)))
             ? StringOf(bytes)
             : new(bytes, formerType);
 

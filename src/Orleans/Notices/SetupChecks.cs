@@ -38,7 +38,8 @@ internal sealed class SetupChecks(
             or "Orleans.TestingHost") return null;
         var problem = $"The {role.Name} is {winner.Name.Split('`')[0]}, not OrleansKv.";
         if (ForDevelopment.TryGetValue(winner.Name, out var calls))
-            return $"{problem} {role.Harm} Remove its call of {calls}, or its section in the configuration.";
+            return $"{problem} {role.Harm} Remove its call of {calls}, or its section in the configuration."
+                + (role == ProviderRole.Subscriptions ? " Then call AddOrleansKvGrainStorage(\"PubSubStore\")." : "");
 
         // Only log this case: another database loses no data, and overriding a provider is the only way to opt out of
         // one that UseOrleansKv adds.

@@ -23,6 +23,15 @@ public sealed class CommonMistakes : IAsyncLifetime
     }
 
     [Theory]
+    [InlineData("application/vnd.orleanskv.hash+json"), InlineData("application/ld+json")]
+    public async Task An_update_refuses_a_value_that_does_not_fit_the_media_type(string type)
+    {
+        await _cluster.RunAsync("set", "k", "{}", "--type", type);
+        Assert.Contains("unless you give another with --type", await RunAsync(1, "upd k hello"));
+        Assert.Equal(1, _cluster.Changes);
+    }
+
+    [Theory]
     [InlineData("set k @-"), InlineData("append k @-"), InlineData("push q/ @-")]
     [InlineData("del k --if-value @-"), InlineData("mset a 1 k @-")]
     public async Task Empty_standard_input_is_not_a_value(string words)

@@ -38,6 +38,18 @@ public sealed class GrainCallTests(SiloCluster cluster) : SiloTest(cluster)
         Assert.Equal((Value.FromJson(3), expiry), (kept.Value, kept.ExpiresAt));
     }
 
+    [Theory]
+    [InlineData("application/vnd.orleanskv.hash+json", "[]"), InlineData("application/ld+json", "text")]
+    [InlineData("text/plain; charset=iso-8859-1", "é"), InlineData("text/plain; charset=utf-16", "e")]
+    public async Task An_update_refuses_text_that_does_not_fit_the_media_type(string type, string text)
+    {
+        var (key, client) = (Cluster.NewKey(), Cluster.Store.Client);
+        var stored = new Value("{}"u8.ToArray(), type);
+        await client.SetAsync(key, stored);
+        await Assert.ThrowsAsync<ArgumentException>("value", () => Cluster.Client.GetStore().UpdateAsync(key, text));
+        Assert.Equal(stored, (await client.TryGetAsync(key)).OrThrow()!.Value);
+    }
+
     [Fact]
     public async Task A_read_that_cannot_be_done_as_asked_throws()
     {

@@ -20,7 +20,7 @@ public sealed class SetupTests(StoreCluster cluster) : ProviderTest(cluster)
             problems.Split('\n').Order(StringComparer.Ordinal),
             line => Assert.Matches("^The clustering provider is .* Remove its call of UseLocalhostClustering", line),
             line => Assert.Matches("^The grain storage 'Default' is .* AddMemoryGrainStorageAsDefault", line),
-            line => Assert.Matches("^The grain storage 'PubSubStore' is .* call of AddMemoryGrainStorage", line),
+            line => Assert.Matches("^The grain storage 'PubSubStore' is .* Then call AddOrleansKvGrainStorage", line),
             line => Assert.Matches("^The reminder table is .* Remove its call of UseInMemoryReminderService", line));
     }
 

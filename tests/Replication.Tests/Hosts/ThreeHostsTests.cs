@@ -40,6 +40,21 @@ public sealed class ThreeHostsTests
     }
 
     [Fact]
+    public async Task Puts_that_have_waited_longer_than_their_time_to_live_do_not_expire_each_other()
+    {
+        const int Puts = 100;
+        await using var cluster = await HostCluster.FormedAsync("A");
+        var host = cluster["A"];
+        await cluster.SetAsync("A", "k", "old", ttl: 1);
+        var expiry = host.Cluster.StoreTime.OwnUnixNow + 1;
+        await Poll.UntilAsync("it has expired", () => host.Cluster.StoreTime.Median.Earliest > expiry);
+        var puts = await Task.WhenAll(Enumerable.Range(0, Puts).Select(_ => cluster.SetAsync("A", "k", "v", ttl: 1)));
+
+        // Each expiry takes a revision.
+        Assert.InRange(puts.Max(put => Assert.IsType<WriteResult.Committed>(put).Revision), Puts, Puts * 3 / 2);
+    }
+
+    [Fact]
     public async Task A_cluster_of_one_serves_by_itself()
     {
         await using var cluster = await HostCluster.FormedAsync("A");

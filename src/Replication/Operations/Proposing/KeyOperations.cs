@@ -46,6 +46,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
             return restoring;
 
         var usesLog = UsesLog(key, change);
+        var began = cluster.StoreTime.Median.Earliest;
         Entry[] seen = []; // the entry, if any, for which the proposer found the retry log too old
         while (true)
         {
@@ -67,8 +68,9 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
             }
             attempt = cluster.RetryLog.WithoutDoubtfulDate(attempt);
 
-            // Expiry is judged by the earliest possible time, so that a fast clock ends no value early (rule R19).
-            attempt = attempt with { ProposedAt = new(cluster.StoreTime.Median.Earliest) };
+            // Expiry is judged by the earliest possible time, so that a fast clock ends no value early (rule R19). That
+            // time does not advance with the rounds, or changes that have waited would each expire the one before.
+            attempt = attempt with { ProposedAt = new(Math.Min(began, cluster.StoreTime.Median.Earliest)) };
             var proposed = await proposer.ProposeAsync(key, attempt, deadline).OffScheduler();
             var (result, chosen) = proposed;
             if (result is WriteResult.NotApplied { Cause: Cause.RetryLogIsBehind })
