@@ -41,8 +41,9 @@ public sealed class GeneratedClientTests : IAsyncLifetime
         await File.WriteAllTextAsync(folder["openapi.json"], document);
         await File.WriteAllTextAsync(folder["Tour.csproj"], Project);
         File.Copy(Path.Combine(Repository.Root, "tests/Process.Tests/Api/GeneratedClient/Tour.cs"), folder["Tour.cs"]);
-        await DotnetAsync($"tool exec Microsoft.OpenApi.Kiota@{KiotaVersion} --yes -- generate --language CSharp "
-            + "--openapi openapi.json --output Generated --namespace-name Generated --exclude-backward-compatible");
+        await DotnetAsync($"tool exec Microsoft.OpenApi.Kiota@{KiotaVersion} --yes --allow-roll-forward -- generate "
+            + "--language CSharp --openapi openapi.json --output Generated --namespace-name Generated "
+            + "--exclude-backward-compatible");
         await DotnetAsync("build --output out");
         var called = await DotnetAsync($"out/Tour.dll https://{_secured.Nodes.A.Http} \"{_secured.Folder}\"");
 
