@@ -150,7 +150,7 @@ public sealed class ConsoleTests(CommandLine kv) : IClassFixture<CommandLine>
         {
             await page.ClickAsync("button", "New key");
             await page.ReplaceAsync("input[name=key]", $"saved/{files}");
-            var file = await SubmitAsync(encoding.GetBytes(text));
+            var file = await SubmitAsync(encoding.GetBytes(text), isConverted: true);
             await page.SeesAsync("h1.key", $"saved/{files - 1}");
             await kv.OkAsync($"set by-kv @{file} --type application/json");
             Assert.Equal(await kv.OkAsync("get by-kv"), await kv.OkAsync($"get saved/{files - 1}"));
@@ -164,16 +164,17 @@ public sealed class ConsoleTests(CommandLine kv) : IClassFixture<CommandLine>
             (new string('[', 1001) + new string(']', 1001), "nested deeper"), ("", "it is empty"),
         })
         {
-            await SubmitAsync(Encoding.Latin1.GetBytes(text));
+            await SubmitAsync(Encoding.Latin1.GetBytes(text), isConverted: false);
             await page.SeesAsync(".failure", why);
         }
         Assert.Equal(2, (await kv.RunAsync("get saved/wrong")).Code);
 
-        async Task<string> SubmitAsync(byte[] content)
+        async Task<string> SubmitAsync(byte[] content, bool isConverted)
         {
             var file = Path.Combine(kv.Home, $"saved{files++}.json");
             await File.WriteAllBytesAsync(file, content);
             await page.ChooseAsync("input[name=file]", file);
+            if (isConverted) await page.SeesAsync(".hint", "will be converted"); // it moves the button when it appears
             await page.ClickAsync("button", "Create");
             return file;
         }
