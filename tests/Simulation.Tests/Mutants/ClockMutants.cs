@@ -28,8 +28,8 @@ internal static class ClockMutants
             Theme = "clocks",
         },
         new("a batch that expires and writes in one accept asks no other clock", 200,
-            new Edit(typeof(KeyOperations), "ChangeAsync", "new(cluster.StoreTime.Median.Earliest)",
-                "new(cluster.StoreTime.OwnUnixNow)"),
+            new Edit(typeof(KeyOperations), "ChangeAsync", "Math.Min(began, cluster.StoreTime.Median.Earliest)",
+                "cluster.StoreTime.OwnUnixNow"),
             new Edit(
                 typeof(Batch), "Decide", "if (attempt.FindsOverdue(Entry))",
                 """
