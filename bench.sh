@@ -132,7 +132,7 @@ for system in $(tr , ' ' <<<"${systems:-$defaults}"); do
 done
 build bench/Runner
 build src/Silo publish # precompiled, as it is deployed
-if [[ ${arguments[*]:-} =~ bulk|size ]]; then build src/Cli; fi
+if [[ ${arguments[*]:-} =~ bulk|size ]]; then build src/Clients/Cli; fi
 if [[ $chosen == *ceiling* ]]; then build bench/Ceiling; fi
 if [[ $chosen == *textbook* ]]; then build bench/Textbook publish; fi
 

@@ -41,21 +41,21 @@ if [[ $mode == --clients ]]; then
 fi
 
 for project in AspNetCore DistributedLock Aspire.Hosting; do
-  dotnet pack "$root/src/$project" "${pack[@]}"
+  dotnet pack "$root/src/Extensions/$project" "${pack[@]}"
 done
 # Names of the first release, which now only depend on OrleansKv.Client.
-for project in Client.Http Client.Abstractions; do dotnet pack "$root/src/$project" "${pack[@]}"; done
+for project in Client.Http Client.Abstractions; do dotnet pack "$root/src/Clients/$project" "${pack[@]}"; done
 
 # A folder of its own for what is built here: the programs in bin/ are for this machine.
 work=$root/obj/tool
 rm -rf "$work/programs"
 for platform in "${platforms[@]}"; do
   echo "Compiling the tool for $platform"
-  for program in Cli:kv Silo:server; do
+  for program in Clients/Cli:kv Silo:server; do
     dotnet publish "$root/src/${program%:*}" -r "$platform" --artifacts-path "$work/build" \
       -o "$work/programs/$platform/${program#*:}" "${options[@]}"
   done
 done
 list=$(IFS=';'; echo "${platforms[*]}")
-dotnet pack "$root/src/Tool" "${pack[@]}" -p:ToolPrograms="$work/programs" "-p:ToolPackageRuntimeIdentifiers=\"$list\""
+dotnet pack "$root/src/Clients/Tool" "${pack[@]}" -p:ToolPrograms="$work/programs" "-p:ToolPackageRuntimeIdentifiers=\"$list\""
 ls -1 "$folder"

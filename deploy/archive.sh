@@ -36,7 +36,7 @@ folder=$work/orleanskv
 mkdir "$folder"
 cp "$root/LICENSE" "$root/THIRD-PARTY-NOTICES.txt" "$root/deploy/systemd/orleanskv.service" "$folder"
 install -m 755 "$root/deploy/systemd/kv" "$folder/kv"
-for program in Silo:node Cli:cli; do
+for program in Silo:node Clients/Cli:cli; do
   project=$root/src/${program%:*} target=$folder/${program#*:}
   if [[ $runtime ]]; then
     # Built in a folder of its own: the programs in bin/ are for this machine.

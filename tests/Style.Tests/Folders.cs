@@ -7,12 +7,12 @@ namespace OrleansKv.Style.Tests;
 /// <summary>Inside a project, folders refer to each other in one direction. The root counts as a folder.</summary>
 public partial class Folders
 {
-    private const string RedisCommands = "src/Redis/Commands/";
+    private const string RedisCommands = "src/Extensions/Redis/Commands/";
 
     [Fact, Trait("Tier", "2")]
     public void The_folders_of_a_project_refer_in_one_direction() => Offenders.None(
         from project in Sources.Under("src", "*.csproj").Select(file => Path.GetFileNameWithoutExtension(file.Path))
-        let sources = Sources.Under($"src/{project}")
+        let sources = Sources.Under(Sources.FolderOf(project))
         where sources.DistinctBy(file => Path.GetDirectoryName(file.Path)).Count() > 1
         from circle in Circles(References(Sources.Assembly(project), sources))
         select circle);
@@ -29,7 +29,7 @@ public partial class Folders
     [InlineData("Cli", "Program.cs", "CommandTree.cs")] // a call in an async method
     public void A_reference_is_found_without_a_using(string project, string from, string to) => Assert.Contains(
         (from, to),
-        References(Sources.Assembly(project), Sources.Under($"src/{project}"))
+        References(Sources.Assembly(project), Sources.Under(Sources.FolderOf(project)))
             .Select(reference => (Path.GetFileName(reference.From), Path.GetFileName(reference.To))));
 
     /// <returns>For each folder that is part of a circle, the shortest one.</returns>

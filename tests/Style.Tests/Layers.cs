@@ -54,7 +54,8 @@ public partial class Layers
     [Fact]
     public void Only_grains_their_client_and_silo_know_Orleans() => Offenders.None(
         from name in WithoutOrleans
-        from file in Sources.Under($"src/{name}").Concat(Sources.Under($"src/{name}", "*.csproj"))
+        let folder = Sources.FolderOf(name)
+        from file in Sources.Under(folder).Concat(Sources.Under(folder, "*.csproj"))
         where Orleans().IsMatch(Code(file))
         select file);
 

@@ -23,13 +23,17 @@ internal static class Sources
             .Select(p => new SourceFile(Path.GetRelativePath(Root, p), File.ReadAllText(p)))];
     }
 
+    /// <summary>The folder of a project of src/, from the root of the repository.</summary>
+    public static string FolderOf(string project) =>
+        Path.GetDirectoryName(Under("src", $"{project}.csproj").Single().Path)!;
+
     /// <summary>What a project of src/ has built, in the configuration of these tests.</summary>
     public static string Assembly(string project)
     {
         var bin = Path.Combine(Root, "tests", "Style.Tests", "bin");
         var configuration = Path.GetRelativePath(bin, AppContext.BaseDirectory);
         var file = project == "Cli" ? "kv.dll" : $"OrleansKv.{project}.dll";
-        return Path.Combine(Root, "src", project, "bin", configuration, file);
+        return Path.Combine(Root, FolderOf(project), "bin", configuration, file);
     }
 
     private static bool IsBuilt(string path) =>

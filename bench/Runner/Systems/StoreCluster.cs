@@ -71,7 +71,9 @@ internal sealed class StoreCluster(Options options, string name = Clusters.Store
     /// <summary>Runs a command of kv against this cluster.</summary>
     public Task<(double Seconds, double Megabytes)> KvAsync(string arguments, CancellationToken cancellation = default)
     {
-        var kv = Path.Combine(Options.BuiltFolder(options.Root, "src/Cli"), "publish/kv.dll");
+        // A baseline may be a release before 2.0, which has its projects directly under src/.
+        var project = Directory.Exists(Path.Combine(options.Root, "src/Clients/Cli")) ? "src/Clients/Cli" : "src/Cli";
+        var kv = Path.Combine(Options.BuiltFolder(options.Root, project), "publish/kv.dll");
         return Server.RunAsync(
             $"env KV_HOME='{Home}' KV_CONTEXT=local dotnet '{kv}' {arguments}", Home + "-kv.log", cancellation);
     }

@@ -46,7 +46,7 @@ public class LockWrapping
     {
         await using var cluster = await ApiCluster.StartAsync();
         var script = $$"""
-            mkdir -p clone/src/Cli tools; cp '{{Repository.Root}}/kv' clone; touch clone/src/build.env
+            mkdir -p clone/src/Clients/Cli tools; cp '{{Repository.Root}}/kv' clone; touch clone/src/build.env
             cat >tools/dotnet <<END
             #!/bin/bash
             case \$1 in

@@ -19,7 +19,8 @@ public sealed class ScriptTests : IDisposable
           build)
             echo "$2" >>"$BUILDS"
             [ -e "$2" ] && [ -w "$HOME" ] || exit 1
-            cli=${2%/*}/Cli/bin/Release/net11.0/publish node=${2%/*}/Silo/bin/Release/net11.0
+            src=${2%/src/*}/src
+            cli=$src/Clients/Cli/bin/Release/net11.0/publish node=$src/Silo/bin/Release/net11.0
             [ "${2##*/}" = Silo ] || { mkdir -p "$cli" && touch "$cli/kv.dll"; }
             [ "${2##*/}" = Cli ] || { mkdir -p "$node" && touch "$node/OrleansKv.Silo.dll"; }
             [ -z "$LEAVES" ] || { sleep 600 & until [ "$(wc -l <"$LEAVES")" -ge 2 ]; do :; done; }
@@ -67,7 +68,7 @@ public sealed class ScriptTests : IDisposable
         Assert.Equal("<up>", await KvAsync(clone, _home, "up"));
         AssertBuilt("Cli", "Silo");
 
-        File.WriteAllText(Path.Combine(clone, "src", "Client", "New.cs"), "");
+        File.WriteAllText(Path.Combine(clone, "src", "Clients", "Client", "New.cs"), "");
         Assert.Equal("<up>", await KvAsync(clone, _home, "up"));
         AssertBuilt("Cli", "Silo", "Cli");
     }
@@ -147,9 +148,9 @@ public sealed class ScriptTests : IDisposable
     {
         await KvAsync(Clone("a;b"), _home, "up");
         var copy = Path.GetFullPath("../..", File.ReadLines(_builds).First());
-        foreach (var program in new[] { "Cli", "Silo" })
+        foreach (var program in new[] { "Clients/Cli/Cli.csproj", "Silo/Silo.csproj" })
             Assert.All(
-                Inputs(Path.Combine(Repository.Root, "src", program, $"{program}.csproj")),
+                Inputs(Path.Combine(Repository.Root, "src", program)),
                 file => Assert.True(File.Exists(Path.Combine(copy, Path.GetRelativePath(Repository.Root, file)))));
     }
 
@@ -161,7 +162,7 @@ public sealed class ScriptTests : IDisposable
         var sources = Path.Combine(Repository.Root, "src");
         foreach (var project in Directory.GetDirectories(sources))
             Add(Path.Combine(project, "Program.cs"));
-        foreach (var file in Inputs(Path.Combine(sources, "Cli", "Cli.csproj"))) Add(file);
+        foreach (var file in Inputs(Path.Combine(sources, "Clients", "Cli", "Cli.csproj"))) Add(file);
         foreach (var file in Inputs(Path.Combine(sources, "Silo", "Silo.csproj"))) Add(file);
         Add(Path.Combine(sources, Both));
         Add(Path.Combine(sources, "build.env"));

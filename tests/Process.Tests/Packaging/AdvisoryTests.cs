@@ -28,7 +28,7 @@ public sealed class AdvisoryTests
         foreach (var file in new[]
                  {
                      "Directory.Build.props", "Directory.Packages.props", "src/Directory.Build.props",
-                     "src/Packaging.props", "src/Core/Core.csproj", "src/Client/Client.csproj",
+                     "src/Packaging.props", "src/Core/Core.csproj", "src/Clients/Client/Client.csproj",
                  })
         {
             Directory.CreateDirectory(Path.GetDirectoryName(clone[file])!);
@@ -36,7 +36,7 @@ public sealed class AdvisoryTests
         }
         File.WriteAllText(clone["nuget.config"], Sources.Replace("ADDRESS", advisories.Address));
         var restore = await ProgramRun.EndAsync(
-            new("dotnet", ["restore", "src/Client", "-m:1"])
+            new("dotnet", ["restore", "src/Clients/Client", "-m:1"])
             {
                 WorkingDirectory = clone.Path,
                 Environment = { ["AuditIsStrict"] = isStrict, ["MSBUILDDISABLENODEREUSE"] = "1" },

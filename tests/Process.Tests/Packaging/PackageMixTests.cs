@@ -30,7 +30,9 @@ public sealed class PackageMixTests
 
         async Task PackAsync(string root, string version, string option)
         {
-            var projects = Projects.Select(name => $"<Project Path='{root}/src/{name}/{name}.csproj' />");
+            var projects = Projects
+                .SelectMany(name => Directory.GetFiles($"{root}/src", $"{name}.csproj", SearchOption.AllDirectories))
+                .Select(path => $"<Project Path='{path}' />");
             await File.WriteAllTextAsync(folder["packed.slnx"], $"<Solution>{string.Concat(projects)}</Solution>");
             var run = await DotnetAsync(
                 "pack", folder["packed.slnx"], option, "-o", folder["packed"], $"-p:MinVerVersionOverride={version}",

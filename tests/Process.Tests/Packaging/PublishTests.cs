@@ -20,7 +20,7 @@ public sealed class PublishTests : IDisposable
     [Fact]
     public async Task The_command_line_is_published()
     {
-        await PublishAsync("src/Cli");
+        await PublishAsync("src/Clients/Cli");
         Assert.Equal(0, (await ProgramRun.DotnetAsync(Path.Combine(_folder, "programs", "kv.dll"), ["--help"])).Code);
     }
 

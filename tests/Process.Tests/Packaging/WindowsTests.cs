@@ -11,7 +11,7 @@ public sealed class WindowsTests
     {
         await using var wine = new Wine();
         await wine.StartAsync();
-        var kv = Path.Combine(await wine.PublishAsync("src/Cli", "kv"), "kv.exe");
+        var kv = Path.Combine(await wine.PublishAsync("src/Clients/Cli", "kv"), "kv.exe");
         await wine.PublishAsync("src/Silo", "kv/server");
         await UseClusterAsync(wine, kv);
         await UseBankAsync(wine, Path.Combine(await wine.PublishAsync("samples/Bank", "bank"), "OrleansKv.Bank.exe"));

@@ -48,7 +48,7 @@ public sealed class InstalledKv
     {
         var (packages, tools) = (Path.Combine(Reaper.Folder, "packed"), Path.Combine(Reaper.Folder, "tools"));
         await BuildAsync(
-            "dotnet", "pack", "src/Tool", "--no-build", "-c", "Release", "-v", "quiet", "-o", packages,
+            "dotnet", "pack", "src/Clients/Tool", "--no-build", "-c", "Release", "-v", "quiet", "-o", packages,
             $"-p:Version={InstalledTool.Version}");
         await BuildAsync(
             "dotnet", "tool", "install", "OrleansKv.Tool", "--version", InstalledTool.Version, "--source", packages,

@@ -19,7 +19,7 @@ public static class Repository
         Root, "src", "Silo", "bin", Environment.GetEnvironmentVariable("KV_PRECOMPILED") is null ? Built : Published,
         "OrleansKv.Silo.dll");
 
-    public static string Command => Path.Combine(Root, "src", "Cli", "bin", Published, "kv.dll");
+    public static string Command => Path.Combine(Root, "src", "Clients", "Cli", "bin", Published, "kv.dll");
 
     /// <param name="sample">Its folder in samples/.</param>
     public static string Sample(string sample, string assembly) =>
