@@ -9,42 +9,42 @@ public class ProtocolTests
 {
     private static readonly byte[] Value = new byte[100];
 
-    public static TheoryData<string, string, Outcome> Puts() => new()
+    public static TheoryData<string, string, Ending> Puts() => new()
     {
-        { "http", "HTTP/1.1 201 Created\r\nContent-Length: 2\r\n\r\n{}", Outcome.Success },
-        { "http", "HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\n\r\n", Outcome.Failure },
-        { "redis", "+OK\r\n", Outcome.Success },
-        { "redis-wait", "+OK\r\n:2\r\n", Outcome.Success },
-        { "redis-wait", "+OK\r\n:0\r\n", Outcome.Failure },
-        { "nats", "PING\r\nMSG x 1 29\r\n{\"stream\":\"KV_bench\",\"seq\":1}\r\n", Outcome.Success },
-        { "nats", "MSG x 1 12\r\n{\"error\":{}}\r\n", Outcome.Failure },
+        { "http", "HTTP/1.1 201 Created\r\nContent-Length: 2\r\n\r\n{}", Ending.Success },
+        { "http", "HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\n\r\n", Ending.Failure },
+        { "redis", "+OK\r\n", Ending.Success },
+        { "redis-wait", "+OK\r\n:2\r\n", Ending.Success },
+        { "redis-wait", "+OK\r\n:0\r\n", Ending.Failure },
+        { "nats", "PING\r\nMSG x 1 29\r\n{\"stream\":\"KV_bench\",\"seq\":1}\r\n", Ending.Success },
+        { "nats", "MSG x 1 12\r\n{\"error\":{}}\r\n", Ending.Failure },
     };
 
-    public static TheoryData<string, string, Outcome> Gets() => new()
+    public static TheoryData<string, string, Ending> Gets() => new()
     {
-        { "http", "HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n", Outcome.Absent },
-        { "redis", "$3\r\nabc\r\n", Outcome.Success },
-        { "redis", "$-1\r\n", Outcome.Absent },
-        { "nats", "HMSG x 1 12 15\r\nNATS/1.0\r\n\r\nabc\r\n", Outcome.Success },
-        { "nats", "HMSG x 1 26 26\r\nNATS/1.0 404 Not Found\r\n\r\n\r\n", Outcome.Absent },
+        { "http", "HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n", Ending.Absent },
+        { "redis", "$3\r\nabc\r\n", Ending.Success },
+        { "redis", "$-1\r\n", Ending.Absent },
+        { "nats", "HMSG x 1 12 15\r\nNATS/1.0\r\n\r\nabc\r\n", Ending.Success },
+        { "nats", "HMSG x 1 26 26\r\nNATS/1.0 404 Not Found\r\n\r\n\r\n", Ending.Absent },
     };
 
     [Theory]
     [MemberData(nameof(Puts))]
-    public async Task A_put_ends_as_the_server_says(string protocol, string answer, Outcome outcome) =>
+    public async Task A_put_ends_as_the_server_says(string protocol, string answer, Ending outcome) =>
         Assert.Equal(outcome, await AskAsync(protocol, answer, c => c.PutAsync(7, Value, default)));
 
     [Theory]
     [MemberData(nameof(Gets))]
-    public async Task A_get_ends_as_the_server_says(string protocol, string answer, Outcome outcome) =>
+    public async Task A_get_ends_as_the_server_says(string protocol, string answer, Ending outcome) =>
         Assert.Equal(outcome, await AskAsync(protocol, answer, c => c.GetAsync(7, default)));
 
     [Fact]
     public async Task An_error_of_Redis_ends_the_connection() => await Assert.ThrowsAsync<IOException>(() =>
         AskAsync("redis", "-MISCONF no disk\r\n", c => c.PutAsync(7, Value, default)));
 
-    private static async Task<Outcome> AskAsync(
-        string protocol, string answer, Func<IConnection, ValueTask<Outcome>> ask)
+    private static async Task<Ending> AskAsync(
+        string protocol, string answer, Func<IConnection, ValueTask<Ending>> ask)
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();

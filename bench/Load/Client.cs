@@ -110,11 +110,11 @@ internal sealed class Client : IDisposable
             ??= await _target.Protocol.ConnectAsync(_target.Nodes[_node], _patience.Token);
         if (operation is Operation.Read or Operation.ReadModifyWrite)
         {
-            var isRead = await connection.GetAsync(key, _patience.Token) == Outcome.Success;
+            var isRead = await connection.GetAsync(key, _patience.Token) == Ending.Success;
             if (!isRead || operation is Operation.Read) return isRead;
         }
         _random.NextBytes(_value);
-        return await connection.PutAsync(key, _value, _patience.Token) == Outcome.Success;
+        return await connection.PutAsync(key, _value, _patience.Token) == Ending.Success;
     }
 
     private void MoveOn() => _node = (_node + 1) % _target.Nodes.Count;

@@ -44,7 +44,7 @@ internal sealed class EtcdGrpc(TransactionKeys? transactions = null) : Protocol
     /// <summary>A TxnRequest has its comparisons in the first field, and its operations in the second.</summary>
     private sealed class TransactionConnection(Connection calls, TransactionKeys keys) : IConnection
     {
-        public ValueTask<Outcome> PutAsync(long key, ReadOnlyMemory<byte> value, CancellationToken cancellation)
+        public ValueTask<Ending> PutAsync(long key, ReadOnlyMemory<byte> value, CancellationToken cancellation)
         {
             var (compared, written) = keys.Of(key);
             // The version of the key is greater (field 1 is 1) than 0 (field 4).
@@ -55,7 +55,7 @@ internal sealed class EtcdGrpc(TransactionKeys? transactions = null) : Protocol
             return TransactAsync([.. comparisons, .. puts], cancellation);
         }
 
-        public ValueTask<Outcome> GetAsync(long key, CancellationToken cancellation) => TransactAsync(
+        public ValueTask<Ending> GetAsync(long key, CancellationToken cancellation) => TransactAsync(
             [.. keys.Reads(key).SelectMany(one => Field(SecondField, Field(FirstField, Field(FirstField, Name(one)))))],
             cancellation);
 
@@ -64,29 +64,29 @@ internal sealed class EtcdGrpc(TransactionKeys? transactions = null) : Protocol
         }
 
         /// <summary>After the header, the answer has "succeeded" (field 2) only if that is true.</summary>
-        private async ValueTask<Outcome> TransactAsync(byte[] request, CancellationToken cancellation) =>
+        private async ValueTask<Ending> TransactAsync(byte[] request, CancellationToken cancellation) =>
             await calls.CallAsync(Txn, request, cancellation) is { } answer
             && answer.AsSpan(2 + answer[1]) is [0x10, 1, ..]
-                ? Outcome.Success
-                : Outcome.Failure;
+                ? Ending.Success
+                : Ending.Failure;
     }
 
     private sealed class Connection(CallInvoker channel) : IConnection
     {
-        public async ValueTask<Outcome> PutAsync(
+        public async ValueTask<Ending> PutAsync(
             long key, ReadOnlyMemory<byte> value, CancellationToken cancellation)
         {
             byte[] request = [.. Field(FirstField, Name(key)), .. Field(SecondField, value.Span)];
-            return await CallAsync(Put, request, cancellation) is null ? Outcome.Failure : Outcome.Success;
+            return await CallAsync(Put, request, cancellation) is null ? Ending.Failure : Ending.Success;
         }
 
-        public async ValueTask<Outcome> GetAsync(long key, CancellationToken cancellation)
+        public async ValueTask<Ending> GetAsync(long key, CancellationToken cancellation)
         {
             if (await CallAsync(Range, Field(FirstField, Name(key)), cancellation) is not { } answer)
-                return Outcome.Failure;
+                return Ending.Failure;
             // The first field is a short header; the second, if it is there, is the key with its value.
             var header = 2 + answer[1];
-            return answer.Length > header && answer[header] == SecondField ? Outcome.Success : Outcome.Absent;
+            return answer.Length > header && answer[header] == SecondField ? Ending.Success : Ending.Absent;
         }
 
         public void Dispose()

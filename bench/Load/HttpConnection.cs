@@ -16,14 +16,14 @@ internal abstract class HttpConnection : TcpConnection
         return length;
     }
 
-    protected override Outcome? Read(ReadOnlySpan<byte> answer)
+    protected override Ending? Read(ReadOnlySpan<byte> answer)
     {
         if (!Answer.TryRead(answer, out var status)) return null;
         return status switch
         {
-            >= 200 and < 300 => Outcome.Success,
-            404 => Outcome.Absent,
-            _ => Outcome.Failure,
+            >= 200 and < 300 => Ending.Success,
+            404 => Ending.Absent,
+            _ => Ending.Failure,
         };
     }
 }

@@ -20,10 +20,10 @@ internal sealed class HttpTransactions(TransactionKeys keys) : HttpConnection
         return Post(request, $$"""{"then":[{{string.Join(',', gets)}}]}""");
     }
 
-    protected override Outcome? Read(ReadOnlySpan<byte> answer) => base.Read(answer) switch
+    protected override Ending? Read(ReadOnlySpan<byte> answer) => base.Read(answer) switch
     {
-        Outcome.Success when answer.IndexOf("\"succeeded\":true"u8) < 0 => Outcome.Failure,
-        Outcome.Success when answer.IndexOf("\"status\":404"u8) >= 0 => Outcome.Absent,
+        Ending.Success when answer.IndexOf("\"succeeded\":true"u8) < 0 => Ending.Failure,
+        Ending.Success when answer.IndexOf("\"status\":404"u8) >= 0 => Ending.Absent,
         var outcome => outcome,
     };
 
@@ -48,9 +48,9 @@ internal sealed class EtcdGatewayTransactions(TransactionKeys keys) : HttpConnec
         return Post(request, $$"""{"success":[{{string.Join(',', gets)}}]}""");
     }
 
-    protected override Outcome? Read(ReadOnlySpan<byte> answer) => base.Read(answer) switch
+    protected override Ending? Read(ReadOnlySpan<byte> answer) => base.Read(answer) switch
     {
-        Outcome.Success when answer.IndexOf("\"succeeded\":true"u8) < 0 => Outcome.Failure,
+        Ending.Success when answer.IndexOf("\"succeeded\":true"u8) < 0 => Ending.Failure,
         var outcome => outcome,
     };
 

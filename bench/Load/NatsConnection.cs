@@ -42,13 +42,13 @@ internal sealed class NatsConnection : TcpConnection
         return length;
     }
 
-    protected override Outcome? Read(ReadOnlySpan<byte> answer)
+    protected override Ending? Read(ReadOnlySpan<byte> answer)
     {
         for (var rest = answer; rest.IndexOf("\r\n"u8) is >= 0 and var end;)
         {
             var line = rest[..end];
             rest = rest[(end + 2)..];
-            if (line.SequenceEqual("PONG"u8)) return Outcome.Success;
+            if (line.SequenceEqual("PONG"u8)) return Ending.Success;
             if (line.StartsWith("MSG "u8) || line.StartsWith("HMSG "u8)) return ReadMessage(line, rest);
             if (line.StartsWith("-ERR"u8)) throw new IOException($"NATS answered {Encoding.ASCII.GetString(line)}");
         }
@@ -58,13 +58,13 @@ internal sealed class NatsConnection : TcpConnection
     private static string Subject(long key) => $"$KV.{Protocol.NatsBucket}.{Protocol.KeyName(key)}";
 
     /// <param name="line">Its last number is the length of headers and payload.</param>
-    private static Outcome? ReadMessage(ReadOnlySpan<byte> line, ReadOnlySpan<byte> body)
+    private static Ending? ReadMessage(ReadOnlySpan<byte> line, ReadOnlySpan<byte> body)
     {
         if (!Utf8Parser.TryParse(line[(line.LastIndexOf((byte)' ') + 1)..], out int length, out _))
             throw new IOException($"NATS answered {Encoding.ASCII.GetString(line)}");
         if (body.Length < length + 2) return null;
-        if (body.StartsWith("NATS/1.0 404"u8)) return Outcome.Absent;
+        if (body.StartsWith("NATS/1.0 404"u8)) return Ending.Absent;
         var isFailure = body.StartsWith("NATS/1.0 5"u8) || body.StartsWith("{\"error\""u8);
-        return isFailure ? Outcome.Failure : Outcome.Success;
+        return isFailure ? Ending.Failure : Ending.Success;
     }
 }

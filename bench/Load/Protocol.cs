@@ -70,13 +70,13 @@ public abstract class Protocol
 /// </remarks>
 public interface IConnection : IDisposable
 {
-    ValueTask<Outcome> PutAsync(long key, ReadOnlyMemory<byte> value, CancellationToken cancellation);
+    ValueTask<Ending> PutAsync(long key, ReadOnlyMemory<byte> value, CancellationToken cancellation);
 
     /// <summary>A linearizable read, where the system has them.</summary>
-    ValueTask<Outcome> GetAsync(long key, CancellationToken cancellation);
+    ValueTask<Ending> GetAsync(long key, CancellationToken cancellation);
 }
 
-public enum Outcome
+public enum Ending
 {
     Success,
     Absent,

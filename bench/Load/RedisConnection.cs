@@ -30,22 +30,22 @@ internal sealed class RedisConnection(bool waitsForReplica) : TcpConnection
         return length;
     }
 
-    protected override Outcome? Read(ReadOnlySpan<byte> answer)
+    protected override Ending? Read(ReadOnlySpan<byte> answer)
     {
         var end = answer.IndexOf("\r\n"u8);
         if (end < 0) return null;
         var line = answer[..end];
         var rest = answer[(end + 2)..];
-        if (line.SequenceEqual("+OK"u8)) return waitsForReplica ? ReadWait(rest) : Outcome.Success;
-        if (line.SequenceEqual("$-1"u8)) return Outcome.Absent;
+        if (line.SequenceEqual("+OK"u8)) return waitsForReplica ? ReadWait(rest) : Ending.Success;
+        if (line.SequenceEqual("$-1"u8)) return Ending.Absent;
         if (line[0] != '$' || !Utf8Parser.TryParse(line[1..], out int length, out _))
             throw new IOException($"Redis answered {Encoding.ASCII.GetString(line)}");
-        return rest.Length < length + 2 ? null : Outcome.Success;
+        return rest.Length < length + 2 ? null : Ending.Success;
     }
 
-    private static Outcome? ReadWait(ReadOnlySpan<byte> answer)
+    private static Ending? ReadWait(ReadOnlySpan<byte> answer)
     {
         if (!answer.EndsWith("\r\n"u8)) return null;
-        return answer.SequenceEqual(":0\r\n"u8) ? Outcome.Failure : Outcome.Success;
+        return answer.SequenceEqual(":0\r\n"u8) ? Ending.Failure : Ending.Success;
     }
 }

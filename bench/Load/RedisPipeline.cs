@@ -52,14 +52,14 @@ internal sealed class RedisPipeline(int depth, long keys, bool waitsForReplica, 
         return length;
     }
 
-    protected override Outcome? Read(ReadOnlySpan<byte> answer)
+    protected override Ending? Read(ReadOnlySpan<byte> answer)
     {
-        var outcome = Outcome.Success;
+        var outcome = Ending.Success;
         for (var left = _replies; left > 0; left--)
         {
             if (answer.IndexOf("\r\n"u8) is not (>= 0 and var end)) return null;
             var line = answer[..end];
-            if (line[0] == '-' || line.SequenceEqual("$-1"u8) || line.SequenceEqual(":0"u8)) outcome = Outcome.Failure;
+            if (line[0] == '-' || line.SequenceEqual("$-1"u8) || line.SequenceEqual(":0"u8)) outcome = Ending.Failure;
             else if (line[0] == '$' && Utf8Parser.TryParse(line[1..], out int bulk, out _)) end += bulk + 2;
             else if (line[0] == '*' && Utf8Parser.TryParse(line[1..], out int items, out _)) left += items;
             if (answer.Length < end + 2) return null;

@@ -26,11 +26,11 @@ internal abstract class TcpConnection : IConnection
         if (greeting > 0) await AskAsync(greeting, cancellation);
     }
 
-    public ValueTask<Outcome> PutAsync(
+    public ValueTask<Ending> PutAsync(
         long key, ReadOnlyMemory<byte> value, CancellationToken cancellation) =>
         AskAsync(WritePut(_request, key, value.Span), cancellation);
 
-    public ValueTask<Outcome> GetAsync(long key, CancellationToken cancellation) =>
+    public ValueTask<Ending> GetAsync(long key, CancellationToken cancellation) =>
         AskAsync(WriteGet(_request, key), cancellation);
 
     public void Dispose() => _socket.Dispose();
@@ -47,9 +47,9 @@ internal abstract class TcpConnection : IConnection
 
     /// <returns>Null while the answer is incomplete.</returns>
     /// <exception cref="IOException">It is not an answer of this protocol.</exception>
-    protected abstract Outcome? Read(ReadOnlySpan<byte> answer);
+    protected abstract Ending? Read(ReadOnlySpan<byte> answer);
 
-    private async ValueTask<Outcome> AskAsync(int length, CancellationToken cancellation)
+    private async ValueTask<Ending> AskAsync(int length, CancellationToken cancellation)
     {
         for (var sent = 0; sent < length;)
             sent += await _socket.SendAsync(_request.AsMemory(sent, length - sent), SocketFlags.None, cancellation);

@@ -26,17 +26,17 @@ public sealed class WatchedPuts(Protocol puts) : Protocol
     private sealed class Connection(IConnection calls, StreamReader events) : IConnection
     {
         /// <summary>Both systems send a random value as base64, and an event may be repeated.</summary>
-        public async ValueTask<Outcome> PutAsync(long key, ReadOnlyMemory<byte> value, CancellationToken cancellation)
+        public async ValueTask<Ending> PutAsync(long key, ReadOnlyMemory<byte> value, CancellationToken cancellation)
         {
-            if (await calls.PutAsync(0, value, cancellation) != Outcome.Success) return Outcome.Failure;
+            if (await calls.PutAsync(0, value, cancellation) != Ending.Success) return Ending.Failure;
             var expected = Convert.ToBase64String(value.Span);
             while (await events.ReadLineAsync(cancellation) is { } line)
                 if (line.Contains(expected, StringComparison.Ordinal))
-                    return Outcome.Success;
+                    return Ending.Success;
             throw new IOException("The watch has ended.");
         }
 
-        public ValueTask<Outcome> GetAsync(long key, CancellationToken cancellation) =>
+        public ValueTask<Ending> GetAsync(long key, CancellationToken cancellation) =>
             calls.GetAsync(key, cancellation);
 
         public void Dispose()

@@ -11,7 +11,7 @@ namespace OrleansKv.Micro;
 public sealed class TelemetryBenchmarks : IDisposable
 {
     private readonly Change _change = Change.Delete(new(1, 2));
-    private readonly WriteResult _result = new WriteResult.Committed(1, false);
+    private readonly Outcome _result = new Outcome.Committed(1, false);
     private MeterProvider? _collector;
     private Meter? _meter;
     private OperationMetrics? _metrics;

@@ -100,7 +100,7 @@ internal sealed class NodeEndpoint(IClusterView view, IClusterControl control, S
             var change => control.ChangeNodesAsync(change.Add, change.Remove),
         });
         if (failure is (var reason, IsUndecided: true))
-            return ResultMap.ProblemOf(new WriteResult.Unknown(reason))! with { Detail = reason };
+            return ResultMap.ProblemOf(new Outcome.Unknown(reason))! with { Detail = reason };
         if (failure?.Reason is { } refusal)
             return asked.Value!.Replace is null ? Problems.NotChanged(refusal) : Problems.NotReplaced(refusal);
         request.Context.Response.StatusCode = StatusCodes.Status204NoContent;
@@ -118,7 +118,7 @@ internal sealed class NodeEndpoint(IClusterView view, IClusterControl control, S
             return Problems.BadRequest("The condition must be the configurationEpoch of the status: If-Match: \"3\".");
         var epoch = view.Status.ConfigurationEpoch;
         if (epoch <= seen) return null;
-        return ResultMap.ProblemOf(new WriteResult.ConditionFailed(epoch))! with
+        return ResultMap.ProblemOf(new Outcome.ConditionFailed(epoch))! with
         {
             Detail = $"The voters have changed since configuration epoch {seen}; nothing was changed.",
         };

@@ -24,6 +24,6 @@ public readonly record struct AppliedChange(
         Id == id && (fingerprint == 0 || Fingerprint == 0 || fingerprint == Fingerprint);
 
     /// <summary>The result that a retry gets; null if the value that the change returned was dropped.</summary>
-    public WriteResult.Committed? Result =>
+    public Outcome.Committed? Result =>
         ReturnedValue && Value is null ? null : new(Revision, Created, Number) { Value = Value };
 }

@@ -13,13 +13,13 @@ public sealed class Batch
     /// </summary>
     internal const int EntryBytes = Limits.ValueBytes + 2048;
 
-    internal static readonly WriteResult.NotApplied AskOwner =
+    internal static readonly Outcome.NotApplied AskOwner =
         new("Another node uses the key.") { Cause = Cause.AskOwner };
 
-    private static readonly WriteResult.NotApplied LogIsBehind =
+    private static readonly Outcome.NotApplied LogIsBehind =
         new("The retry log has changed.") { Cause = Cause.RetryLogIsBehind };
 
-    private static readonly WriteResult.NotApplied Waits = new("The key is locked.") { Cause = Cause.Locked };
+    private static readonly Outcome.NotApplied Waits = new("The key is locked.") { Cause = Cause.Locked };
 
     /// <summary>
     /// The unknown outcome of a change that may have been applied, but whose record is gone. There are three causes:
@@ -27,9 +27,9 @@ public sealed class Batch
     /// show a retry's first attempt (rule R60), or the id is known but the value that the change returned was not kept
     /// (rule R18).
     /// </summary>
-    private static readonly WriteResult Forgotten = OutcomeTable.Forgotten;
+    private static readonly Outcome Forgotten = Outcome.Forgotten;
 
-    private readonly List<(Proposal Proposal, WriteResult Result, long Revision)> _items;
+    private readonly List<(Proposal Proposal, Outcome Result, long Revision)> _items;
 
     private readonly Entry _start;
     private readonly int _remembered;
@@ -73,7 +73,7 @@ public sealed class Batch
     /// <summary>The lock that the oldest waiting transaction has requested; null if none is waiting.</summary>
     internal KeyLock? OldestWaiter { get; private set; }
 
-    public IReadOnlyList<(Proposal Proposal, WriteResult Result, long Revision)> Items => _items;
+    public IReadOnlyList<(Proposal Proposal, Outcome Result, long Revision)> Items => _items;
 
     /// <summary>Decides the proposals in order, beginning with the given entry.</summary>
     /// <param name="start">The adopted or last chosen entry, or <see cref="Entry.Unwritten"/>.</param>
@@ -120,7 +120,7 @@ public sealed class Batch
             HistoryTrim trim => Trim(HistoryRules.Trimmed(Entry, trim.Policy, trim.Now)),
             _ => (Unaltered, null),
         };
-        if (result is WriteResult.NotApplied { Cause: Cause.Locked }) return LeaveOut(proposal);
+        if (result is Outcome.NotApplied { Cause: Cause.Locked }) return LeaveOut(proposal);
         if (after is not null)
         {
             Entry = after;
@@ -130,9 +130,9 @@ public sealed class Batch
         return true;
     }
 
-    private WriteResult Unaltered => new WriteResult.Committed(Entry.Revision, false);
+    private Outcome Unaltered => new Outcome.Committed(Entry.Revision, false);
 
-    private WriteResult OutsideFence => new FenceReport(Counter, Entry.Epoch, Entry.Horizon).ToResult();
+    private Outcome OutsideFence => new Outcome.Fenced(Counter, Entry.Epoch, Entry.Horizon);
 
     /// <summary>
     /// Corrects future timestamps that a fast clock has left in the entry, before they are used to judge a retry
@@ -159,7 +159,7 @@ public sealed class Batch
     /// Raises the revision of a tombstone to the given minimum. The tombstone keeps its operation ids, so retries are
     /// still recognized (rule R116).
     /// </summary>
-    private (WriteResult Result, Entry? After) RaiseTombstone(long floor)
+    private (Outcome Result, Entry? After) RaiseTombstone(long floor)
     {
         if (Entry.Revision >= floor) return (Unaltered, null);
 
@@ -176,15 +176,14 @@ public sealed class Batch
     /// Locks the key for a transaction. The revision does not change, except that a key without an entry gets a
     /// tombstone at the next revision (rule R89).
     /// </summary>
-    private (WriteResult Result, Entry? After) Take(LockStep.Take take)
+    private (Outcome Result, Entry? After) Take(LockStep.Take take)
     {
         // A repeated request finds its own lock. Any other execution must wait, or two transactions would decide on the
         // same value.
         if (Entry.Lock is { } held) return (held.Execution == take.Lock.Execution ? Unaltered : Waits, null);
 
         // An expired value is deleted first, or the transaction would read it as present.
-        if (Entry.IsOverdue(take.ProposedAt.Milliseconds))
-            return (new WriteResult.ConditionFailed(Entry.Revision) { IsOverdue = true }, null);
+        if (Entry.IsOverdue(take.ProposedAt.Milliseconds)) return (new Outcome.Overdue(), null);
         return (Unaltered, Entry with { Lock = take.Lock, Revision = Entry.Revision + (Entry.IsUnwritten ? 1 : 0) });
     }
 
@@ -192,7 +191,7 @@ public sealed class Batch
     /// Releases a transaction lock, and applies the transaction's write if the key still has the revision that was
     /// locked (rule R93).
     /// </summary>
-    private (WriteResult Result, Entry? After) Release(LockStep.Release release)
+    private (Outcome Result, Entry? After) Release(LockStep.Release release)
     {
         // A late or repeated release must not remove the lock of another execution.
         if (Entry.Lock?.Execution != release.Execution) return (Unaltered, null);
@@ -207,23 +206,23 @@ public sealed class Batch
     /// Replaces the history with a shorter one, without changing the key's revision. A locked key must wait, because
     /// the transaction's write may add a value to the history (rule R135).
     /// </summary>
-    private (WriteResult Result, Entry? After) Trim(EntryHistory? history)
+    private (Outcome Result, Entry? After) Trim(EntryHistory? history)
     {
         if (Entry.Lock is not null) return (Waits, null);
         return (Unaltered, ReferenceEquals(history, Entry.History) ? null : Entry with { History = history });
     }
 
     /// <summary>
-    /// Returns the change's result if the entry has its id. Otherwise returns a <c>FenceReport</c>, from which the
-    /// sender works out whether the change can have been applied.
+    /// Returns the change's result if the entry has its id. Otherwise returns <c>Fenced</c>, from which the sender
+    /// works out whether the change can have been applied.
     /// </summary>
-    private WriteResult LookUp(OutcomeLookup lookup) =>
+    private Outcome LookUp(OutcomeLookup lookup) =>
         Entry.Find(lookup.Id) is { } found && found.IsOf(lookup.Id, lookup.Fingerprint)
             ? found.Result ?? Forgotten
             : OutsideFence;
 
     /// <summary>Replaces an expired value with a tombstone that keeps the expiry (rules R25 and R26).</summary>
-    private (WriteResult Result, Entry? After) Expire(Proposal proposal, ValueExpiry expiry)
+    private (Outcome Result, Entry? After) Expire(Proposal proposal, ValueExpiry expiry)
     {
         // An earlier accept of this proposer may have been chosen, although its round was lost (rule R16).
         if (Entry.Find(expiry.Id) is { } own) return (own.Result!, null);
@@ -233,7 +232,7 @@ public sealed class Batch
         // The expiry time may come from a row that was never chosen, or the key may have been renewed since. So the
         // value is deleted only if it still has exactly the expiry that was found to have passed.
         if (Entry.IsTombstone || Entry.ExpiresAt != expiry.Overdue.Milliseconds)
-            return (new WriteResult.ConditionFailed(Entry.RevisionOfValue), null);
+            return (new Outcome.ConditionFailed(Entry.RevisionOfValue), null);
         var applied = new AppliedChange(expiry.Id, Entry.Revision + 1, false, 0, null, expiry.LastSentBy.Milliseconds);
         var tombstone = new WrittenValue(null, expiry.Overdue.Milliseconds, expiry.HistoryLoss);
         return (applied.Result!, Next(Entry, applied, tombstone, 0, expiry.Policy));
@@ -243,7 +242,7 @@ public sealed class Batch
     /// Decides one change, and returns its result with the new entry, if any. The order of the checks matters: the
     /// change's condition is evaluated only once it is certain that no attempt of the change was applied.
     /// </summary>
-    private (WriteResult Result, Entry? After) Decide(Proposal proposal, ChangeAttempt attempt)
+    private (Outcome Result, Entry? After) Decide(Proposal proposal, ChangeAttempt attempt)
     {
         var change = attempt.Change;
 
@@ -260,7 +259,7 @@ public sealed class Batch
         if (attempt.Fence?.Admits(Counter, Entry.Epoch) is false) return (OutsideFence, null);
 
         // The id belongs to a different request. Applying both would leave a retry with two results to choose from.
-        if (found is not null) return (new WriteResult.IdempotencyMismatch(), null);
+        if (found is not null) return (new Outcome.IdempotencyMismatch(), null);
 
         // A busy key soon drops an id from its entry, but this node may still remember the result (rule R125).
         if (Dropped(attempt) is { } earlier) return (earlier, null);
@@ -285,11 +284,10 @@ public sealed class Batch
         // An expired value is absent, and its expiry needs a revision of its own, or watchers would miss it. The caller
         // deletes the value and proposes again (rule R19). The result must say so, because the caller sees only the
         // batch's final entry, which may no longer hold that value (rule R25).
-        if (attempt.FindsOverdue(Entry))
-            return (new WriteResult.ConditionFailed(Entry.Revision) { IsOverdue = true }, null);
+        if (attempt.FindsOverdue(Entry)) return (new Outcome.Overdue(), null);
 
         // No attempt was applied. Only now may the condition be checked: an earlier attempt could have made it fail.
-        if (!change.Condition.Holds(Entry)) return (new WriteResult.ConditionFailed(Entry.RevisionOfValue), null);
+        if (!change.Condition.Holds(Entry)) return (new Outcome.ConditionFailed(Entry.RevisionOfValue), null);
         var update = ChangeRules.Apply(change, Entry);
         return update.Refusal is { } refusal ? (refusal, null) : Write(attempt, update);
     }
@@ -298,7 +296,7 @@ public sealed class Batch
     /// Finds the result of an earlier attempt whose id was dropped from the entry, before or during this batch
     /// (rule R125). Null if no result is found, which does not prove that no attempt was applied.
     /// </summary>
-    private WriteResult? Dropped(ChangeAttempt attempt)
+    private Outcome? Dropped(ChangeAttempt attempt)
     {
         var change = attempt.Change;
         if (!change.Id.IsFromClient) return null;
@@ -332,13 +330,13 @@ public sealed class Batch
             && horizon.Revision <= attempt.AbsentUpTo;
     }
 
-    private (WriteResult Result, Entry? After) Write(ChangeAttempt attempt, Update update)
+    private (Outcome Result, Entry? After) Write(ChangeAttempt attempt, Update update)
     {
         var change = attempt.Change;
         var saved = HistoryRules.Restored(Entry, change.Options.SavedHistory.Span, attempt.Policy);
         // A deleted key is restored only for its history.
         if (saved is null && update.Value is null && !change.Options.SavedHistory.IsEmpty)
-            return (new WriteResult.ConditionFailed(null), null);
+            return (new Outcome.ConditionFailed(null), null);
         var revision = Entry.Revision + 1;
 
         // After a lost response, the sender searches for this id only back to the time in its fence. It would miss an

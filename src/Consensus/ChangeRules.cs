@@ -12,23 +12,17 @@ public static class ChangeRules
     internal static bool FindsOverdue(this ChangeAttempt attempt, Entry entry) =>
         !attempt.ProposedAt.IsNone && entry.IsOverdue(attempt.ProposedAt.Milliseconds);
 
-    /// <summary>
-    /// Whether a change was rejected because the key's value had expired. If a later change in the same batch replaced
-    /// that value, nothing is left to delete, and the change is simply proposed again.
-    /// </summary>
-    public static bool MetOverdue(this WriteResult result) => result is WriteResult.ConditionFailed { IsOverdue: true };
-
     /// <summary>Computes the value, the expiry and the result that a change produces.</summary>
     /// <param name="entry">The current entry. It must meet the change's condition, and must not have expired.</param>
     internal static Update Apply(Change change, Entry entry) => change.Kind switch
     {
         // An AtLeast or AtMost condition counts an absent key as 0, so it can hold although the key is missing.
         _ when change.Condition.IsBound && change.Operation.NeedsKey && entry.IsTombstone =>
-            Update.Refuse(new WriteResult.ConditionFailed(null)),
+            Update.Refuse(new Outcome.ConditionFailed(null)),
         ChangeKind.Write => new(change.Value, change.Expiry),
         ChangeKind.Increment => Increment(change, entry),
         ChangeKind.Touch => new(entry.Value, change.Expiry, Number: change.Expiry.Milliseconds),
-        ChangeKind.GetAndDelete when entry.IsTombstone => Update.Refuse(new WriteResult.ConditionFailed(null)),
+        ChangeKind.GetAndDelete when entry.IsTombstone => Update.Refuse(new Outcome.ConditionFailed(null)),
         ChangeKind.GetAndDelete => new(null, UnixTime.None, Returned: entry.Value),
         ChangeKind.Append => Append(change, change.Value!, entry),
         _ => throw new InvalidOperationException($"There is no rule for {change.Kind}."),
@@ -38,10 +32,10 @@ public static class ChangeRules
     {
         var number = 0L;
         if (entry.Value is { } value && !IntegerValue.TryRead(value, out number))
-            return Update.Refuse(new WriteResult.NotANumber(entry.Revision));
+            return Update.Refuse(new Outcome.NotANumber(entry.Revision));
         var sum = unchecked(number + change.By);
         if (change.By < 0 ? sum > number : sum < number)
-            return Update.Refuse(new WriteResult.Overflow(entry.RevisionOfValue));
+            return Update.Refuse(new Outcome.Overflow(entry.RevisionOfValue));
         return new(IntegerValue.Of(sum, entry.Value?.ContentType ?? Value.Json), KeptExpiry(change, entry), sum);
     }
 
@@ -50,15 +44,15 @@ public static class ChangeRules
         var start = entry.Value?.Bytes ?? default;
         var type = (entry.Value ?? end).ContentType;
         if (ValueJson.IsBasedOnJson(type))
-            return Update.Refuse(new WriteResult.WrongType(
+            return Update.Refuse(new Outcome.WrongType(
                 "JSON cannot be appended to: store the value as text or bytes; nothing was changed."));
         if (ValueJson.IsBasedOnJson(end.ContentType))
-            return Update.Refuse(new WriteResult.WrongType(
+            return Update.Refuse(new Outcome.WrongType(
                 "JSON cannot be appended: send it with a type such as text/plain; nothing was changed."));
         var length = start.Length + end.Bytes.Length;
         var limit = change.MaxLength is > 0 and < Limits.ValueBytes ? change.MaxLength : Limits.ValueBytes;
         if (length > limit)
-            return Update.Refuse(new WriteResult.TooLong(
+            return Update.Refuse(new Outcome.TooLong(
                 $"The value would have {length} bytes, and may have at most {limit}; nothing was changed."));
         var joined = AppendBuffer.Join(start, end.Bytes.Span);
         return new(new Value(joined, type), KeptExpiry(change, entry), length);
@@ -75,7 +69,7 @@ public static class ChangeRules
 /// <param name="Value">Null: the key is deleted.</param>
 /// <param name="Refusal">Why the change is rejected; null if it is applied.</param>
 internal readonly record struct Update(
-    Value? Value, UnixTime Expiry, long? Number = null, Value? Returned = null, WriteResult? Refusal = null)
+    Value? Value, UnixTime Expiry, long? Number = null, Value? Returned = null, Outcome? Refusal = null)
 {
-    public static Update Refuse(WriteResult why) => new(null, UnixTime.None, Refusal: why);
+    public static Update Refuse(Outcome why) => new(null, UnixTime.None, Refusal: why);
 }

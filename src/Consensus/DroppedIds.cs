@@ -87,7 +87,7 @@ public sealed class DroppedIds
     /// </summary>
     /// <param name="chosen">The entry of the key, which lacks the id.</param>
     /// <returns>The result of the earlier attempt; null if none is found.</returns>
-    internal WriteResult? Find(Key key, ChangeAttempt attempt, Entry chosen)
+    internal Outcome? Find(Key key, ChangeAttempt attempt, Entry chosen)
     {
         var change = attempt.Change;
         if (!change.Id.IsFromClient || chosen.SinceTime == 0) return null;
@@ -97,7 +97,7 @@ public sealed class DroppedIds
                 var block = _blocks[index];
                 if (!block.Ids.MayHave(change.Id)) index -= block.EarlierSharers;
                 else if (FindIn(block.Records.Written, key, chosen.Epoch, change) is { } found)
-                    return IsReused(found) ? null : found.Result ?? (WriteResult)OutcomeTable.Forgotten;
+                    return IsReused(found) ? null : found.Result ?? Outcome.Forgotten;
             }
         return null;
 
@@ -122,7 +122,7 @@ public sealed class DroppedIds
             for (var block = MaxBlocks - 1; block >= 0 && !IsDone(); block--)
                 lock (_blocks)
                     if (block < _blocks.Count && Search(_blocks[block].Records.Written) is { } found)
-                        return new(found.Result ?? (WriteResult)OutcomeTable.Forgotten, horizon);
+                        return new(found.Result ?? Outcome.Forgotten, horizon);
         }
         return new(null, horizon);
 
@@ -219,4 +219,4 @@ internal sealed record IdQuery(Key Key, OperationId Id, uint Fingerprint, UnixTi
 /// <summary>The answer to an <see cref="IdQuery"/>.</summary>
 /// <param name="Result">The result of the change; null if it was not found.</param>
 /// <param name="Horizon">How far back the key's changes have now been searched.</param>
-internal sealed record Recollection(WriteResult? Result, IdHorizon Horizon);
+internal sealed record Recollection(Outcome? Result, IdHorizon Horizon);

@@ -15,7 +15,7 @@ public abstract record Effect
 
     /// <summary>Completes an operation.</summary>
     /// <param name="Entry">The entry that the operation saw; null unless it is known to be chosen.</param>
-    public sealed record Complete(Proposal Proposal, WriteResult Result, Entry? Entry) : Effect;
+    public sealed record Complete(Proposal Proposal, Outcome Result, Entry? Entry) : Effect;
 
     /// <summary>Answers a read that asked the proposer for its latest chosen entry (rule R123).</summary>
     public sealed record Offer(ChosenQuery Query, ChosenEntry? Chosen) : Effect;

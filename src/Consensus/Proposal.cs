@@ -57,7 +57,7 @@ public class Proposal(KeyCommand? command, long deadline)
     /// The result to report when the operation times out: unknown if it was ever sent in an accept, otherwise not
     /// applied.
     /// </summary>
-    internal WriteResult Abandon(string reason) => WasSent
-        ? new WriteResult.Unknown(reason)
-        : WaitsFor is null ? new WriteResult.NotApplied(reason) : OutcomeTable.LockedTooLong;
+    internal Outcome Abandon(string reason) => WasSent
+        ? new Outcome.Unknown(reason)
+        : WaitsFor is null ? new Outcome.NotApplied(reason) : Outcome.LockedTooLong;
 }

@@ -154,7 +154,7 @@ public sealed class Proposer(
         else if (_queue.Count >= Limits.ProposerQueue)
         {
             const string Reason = "Too many operations are waiting for this key: send fewer at a time.";
-            Complete(proposal, new WriteResult.NotApplied(Reason), null);
+            Complete(proposal, new Outcome.NotApplied(Reason), null);
             return;
         }
 
@@ -598,9 +598,9 @@ public sealed class Proposer(
     /// </summary>
     private void HandBack(KeyLock held) => EndTakers(
         (taker, wanted) => taker.WaitsFor is { } before && before != held && wanted != held,
-        _ => new WriteResult.ConditionFailed(null));
+        _ => new Outcome.ConditionFailed(null));
 
-    private void EndTakers(Func<Proposal, KeyLock, bool> ends, Func<Proposal, WriteResult> result) =>
+    private void EndTakers(Func<Proposal, KeyLock, bool> ends, Func<Proposal, Outcome> result) =>
         End(one => one.Command is LockStep.Take take && ends(one, take.Lock), result);
 
     /// <summary>
@@ -609,9 +609,9 @@ public sealed class Proposer(
     /// </summary>
     private void YieldToOwner() => End(
         one => one.Command is ChangeAttempt { BypassesOwner: true },
-        one => one.WasSent ? new WriteResult.Unknown("Another node took over the key meanwhile.") : Batch.AskOwner);
+        one => one.WasSent ? new Outcome.Unknown("Another node took over the key meanwhile.") : Batch.AskOwner);
 
-    private void End(Func<Proposal, bool> ends, Func<Proposal, WriteResult> result)
+    private void End(Func<Proposal, bool> ends, Func<Proposal, Outcome> result)
     {
         while (_queue.FirstOrDefault(ends) is { } ended)
         {
@@ -632,7 +632,7 @@ public sealed class Proposer(
         _batch = null;
     }
 
-    private void Complete(Proposal proposal, WriteResult result, Entry? entry)
+    private void Complete(Proposal proposal, Outcome result, Entry? entry)
     {
         Invariant.Check(!proposal.IsDone, "an operation has one result");
         proposal.Done();

@@ -42,13 +42,13 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
     private static readonly Grant Checked = Grant.Everything("a sequence");
 
     private readonly Key _head = Key.From(SequenceKeys.HeadOf(prefix.Text));
-    private readonly Result<WriteResult>[] _results = new Result<WriteResult>[pushes.Count];
+    private readonly Result<Outcome>[] _results = new Result<Outcome>[pushes.Count];
 
     /// <summary>
     /// For each push that is a retry, the result of its earlier attempt. It stands even if the other pushes fail, as on
     /// a full disk.
     /// </summary>
-    private readonly WriteResult?[] _earlier = new WriteResult?[pushes.Count];
+    private readonly Outcome?[] _earlier = new Outcome?[pushes.Count];
 
     /// <summary>
     /// The unrestricted caller that runs the transaction. A client needs permission only for the sequence's prefix, but
@@ -82,10 +82,10 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
         && !(next.HasId && group.Exists(push => push.Put.Id == next.Put.Id));
 
     /// <returns>The result of each push.</returns>
-    public async Task<Result<WriteResult>[]> RunAsync()
+    public async Task<Result<Outcome>[]> RunAsync()
     {
         if (await engine.RestoreStateAsync(CancellationToken.None) is not { } restores)
-            return ForAll(new WriteResult.NotApplied("No majority of the replicas answered in time."));
+            return ForAll(new Outcome.NotApplied("No majority of the replicas answered in time."));
         _floor = restores.FloorOfSequences(_caller.Application);
         var plan = new TransactionPlan([_head], OnlyHead, (states, now) => new(Decide(states, now)))
         {
@@ -95,15 +95,15 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
         for (var tries = 0; tries < MaxTries; tries++)
         {
             var ended = await engine.TransactAsync(_caller, plan, CancellationToken.None);
-            if (ended.Value is not WriteResult.Committed) return ForAll(ended);
+            if (ended.Value is not Outcome.Committed) return ForAll(ended);
             if (!_isHeadBehind) return _results;
             if (await FindHighestAsync() is { } failure) return ForAll(failure);
         }
-        return ForAll(new WriteResult.NotApplied(
+        return ForAll(new Outcome.NotApplied(
             $"Another program keeps writing the next keys of '{prefix}': add keys to a sequence only by pushing."));
     }
 
-    private Result<WriteResult>[] ForAll(Result<WriteResult> result)
+    private Result<Outcome>[] ForAll(Result<Outcome> result)
     {
         for (var i = 0; i < _results.Length; i++) _results[i] = _earlier[i] is { } earlier ? earlier : result;
         return _results;
@@ -133,7 +133,7 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
         _isHeadBehind = taken > 0 || (states[0].Value is null && _highest is null);
         if (LastOf(states[0]) is not { } last)
         {
-            ForAll(new WriteResult.WrongType(
+            ForAll(new Outcome.WrongType(
                 $"The key '{_head}' must hold the last position of the sequence, and leave room for more. Set it to "
                 + "that number, or delete it to continue after the highest key."));
             return TransactionDecision.None;
@@ -158,7 +158,7 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
             }
             updates.Add(new(++added, push.Put.Value, push.Put.ExpiringFrom(now).Expiry));
             if (push.HasId) updates.Add(new(receipt, null) { Receipt = ReceiptOf(last + added, push.Put) });
-            _results[i] = new WriteResult.Committed(0, true, last + added);
+            _results[i] = new Outcome.Committed(0, true, last + added);
         }
         if (added > 0) updates.Add(new(0, Value.FromJson(last + added)));
         return new(updates);
@@ -166,16 +166,16 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
 
     /// <summary>Looks up the result of an earlier attempt at a push.</summary>
     /// <returns>Null if no earlier attempt of the push has committed.</returns>
-    private WriteResult? Earlier(Push push, KeyState key)
+    private Outcome? Earlier(Push push, KeyState key)
     {
         if (key.Receipt is not { Bytes: { Length: sizeof(long) + sizeof(uint) } receipt })
             return push.Aged.RepeatAge >= engine.Grace || key.MayHaveLost.Contains(push.Put.Id)
-                ? OutcomeTable.Forgotten
+                ? Outcome.Forgotten
                 : null;
         var fingerprint = BinaryPrimitives.ReadUInt32BigEndian(receipt.Span[sizeof(long)..]);
         return fingerprint == 0 || push.Put.Fingerprint == 0 || fingerprint == push.Put.Fingerprint
-            ? new WriteResult.Committed(0, true, BinaryPrimitives.ReadInt64BigEndian(receipt.Span))
-            : new WriteResult.IdempotencyMismatch();
+            ? new Outcome.Committed(0, true, BinaryPrimitives.ReadInt64BigEndian(receipt.Span))
+            : new Outcome.IdempotencyMismatch();
     }
 
     private static Value ReceiptOf(long position, Change put)
@@ -191,7 +191,7 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
     /// without updating the sequence's last position.
     /// </summary>
     /// <returns>The failure; null on success.</returns>
-    private async Task<WriteResult?> FindHighestAsync()
+    private async Task<Outcome?> FindHighestAsync()
     {
         var query = new ListQuery(prefix.Text, null, MaxPushes)
         {
@@ -203,7 +203,7 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
         for (var pages = 0; pages < MaxPushes; pages++)
         {
             var page = (await engine.ListAsync(_caller, query, CancellationToken.None)).OrThrow();
-            if (page.Error is { } error) return new WriteResult.NotApplied(error);
+            if (page.Error is { } error) return new Outcome.NotApplied(error);
             var found = page.Keys.Max(listed => SequenceKeys.PositionOf(prefix.Text, listed.Key.Text));
             _highest = found ?? _highest;
             if (found is not null || page.Cursor is null) break;

@@ -7,8 +7,8 @@ namespace OrleansKv.Engine;
 /// <remarks>Nothing is canceled when a client leaves: every call of the store ends by its own deadline.</remarks>
 public sealed class SequenceWriter(StoreEngine engine)
 {
-    private static readonly WriteResult Starved =
-        new WriteResult.NotApplied("The push timed out while waiting for earlier pushes to the same sequence.");
+    private static readonly Outcome Starved =
+        new Outcome.NotApplied("The push timed out while waiting for earlier pushes to the same sequence.");
 
     /// <summary>The waiting pushes, by the stored prefix.</summary>
     private readonly Lanes<Key, Push> _lanes = new(SequenceTransaction.HasRoom);
@@ -25,12 +25,12 @@ public sealed class SequenceWriter(StoreEngine engine)
     /// The value and its expiry. If it has an id, a retry gets the position of the first attempt.
     /// </param>
     /// <returns>The result. If it is Committed, its number is the new position.</returns>
-    public Task<Result<WriteResult>> PushAsync(Caller caller, Key prefix, Change put)
+    public Task<Result<Outcome>> PushAsync(Caller caller, Key prefix, Change put)
     {
         var invalid = RefusalOf(put);
         var refusal = engine.RefusalOf(caller, prefix, put) ?? KeyOf(caller, prefix.Text).Refusal ?? invalid;
         if (refusal is not null && (invalid is not null || !engine.MayHaveBeenApplied(caller, prefix, put)))
-            return Task.FromResult<Result<WriteResult>>(refusal);
+            return Task.FromResult<Result<Outcome>>(refusal);
         var push = new Push(caller, put, engine.Time) { RefusalIfNew = refusal };
         var stored = StoreEngine.Stored(caller, prefix);
         if (_lanes.WaitingIn(stored) >= Limits.ProposerQueue) push.SetResult(new Refusal.Overloaded());
@@ -53,7 +53,7 @@ public sealed class SequenceWriter(StoreEngine engine)
         foreach (var push in group) engine.Admission.Measured(push.Since, push.Put.Value!.Bytes.Length);
         var unnoted = new List<Push>();
         foreach (var (push, result) in group.Zip(results))
-            if (group.Count > 1 && result.Value is WriteResult.NotApplied { Cause: Cause.RetryLogIsFull })
+            if (group.Count > 1 && result.Value is Outcome.NotApplied { Cause: Cause.RetryLogIsFull })
                 unnoted.Add(push);
             else
                 push.SetResult(result);
@@ -74,7 +74,7 @@ public sealed class SequenceWriter(StoreEngine engine)
 
 /// <summary>A queued request to append a value to a sequence.</summary>
 internal sealed class Push(Caller caller, Change put, TimeProvider time)
-    : TaskCompletionSource<Result<WriteResult>>(TaskCreationOptions.RunContinuationsAsynchronously), IWaiter
+    : TaskCompletionSource<Result<Outcome>>(TaskCreationOptions.RunContinuationsAsynchronously), IWaiter
 {
     /// <summary>The timestamp of the push's arrival.</summary>
     public long Since { get; } = time.GetTimestamp();

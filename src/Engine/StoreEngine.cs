@@ -75,12 +75,12 @@ public sealed class StoreEngine(
         if ((caller.Lacks(role, key.Text) ?? RefusalOf(caller, key, mustExist: true)) is { } refusal) return refusal;
         var stored = Sampled(caller, key, isWrite: false);
         var read = await store.GetAsync(stored, consistency, UntilEnd(caller, cancellation));
-        return ReferenceEquals(read, ReadResult.Overloaded) ? Overloaded : read;
+        return read is ReadResult.Unavailable { IsOverloaded: true } ? Overloaded : read;
     }
 
     /// <summary>Validates a change of one key, and applies it.</summary>
     /// <param name="change">The change. It gets a new operation id if it has none.</param>
-    public ValueTask<Result<WriteResult>> ChangeAsync(
+    public ValueTask<Result<Outcome>> ChangeAsync(
         Caller caller, Key key, Change change, CancellationToken cancellation)
     {
         if (RefusalOf(caller, key, change) is { } refusal)
@@ -103,7 +103,7 @@ public sealed class StoreEngine(
     /// The plan, with the keys as the caller names them. It gets a new operation id if it has none.
     /// </param>
     /// <returns>See <see cref="INodeStore.TransactAsync"/>.</returns>
-    public async ValueTask<Result<WriteResult>> TransactAsync(
+    public async ValueTask<Result<Outcome>> TransactAsync(
         Caller caller, TransactionPlan plan, CancellationToken cancellation)
     {
         if (plan.Keys.Count > Limits.LargeTransactionKeys) return new Refusal.TooManyKeys(plan.Keys.Count);
@@ -114,7 +114,7 @@ public sealed class StoreEngine(
         if (plan.Keys.Count == 0)
         {
             await plan.Decide([], new(time.GetUtcNow().ToUnixTimeMilliseconds()));
-            return new WriteResult.Committed(0, false);
+            return new Outcome.Committed(0, false);
         }
         var arrived = time.GetTimestamp();
         using var turn =
@@ -122,9 +122,9 @@ public sealed class StoreEngine(
         if (turn is not null)
         {
             if (!await turn.Task.WaitAsync(cancellation))
-                return new WriteResult.NotApplied(
+                return new Outcome.NotApplied(
                     "Too many large transactions are waiting at this node: send fewer at a time.");
-            if (Admission.IsStopping) return new WriteResult.NotApplied("The node is stopping: use another node.");
+            if (Admission.IsStopping) return new Outcome.NotApplied("The node is stopping: use another node.");
             cancellation = CancellationToken.None; // it runs on if its client leaves, so it keeps its turn
         }
         var needsRoom = caller.Rules.WaitsForRoom && plan.MayWrite.Count > 0;
@@ -143,11 +143,11 @@ public sealed class StoreEngine(
         var result = await store.TransactAsync(stored, caller.Deadline, UntilEnd(caller, cancellation));
         // A large transaction is slow on an idle node too, so its time says nothing about the load.
         if (turn is null && (place ?? caller.Reservation?.Place) is not null) Admission.Measured(started, 0);
-        return result is WriteResult.NotApplied { Cause: Cause.Overloaded } ? Overloaded : result;
+        return result is Outcome.NotApplied { Cause: Cause.Overloaded } ? Overloaded : result;
     }
 
     /// <inheritdoc cref="IKeyValueStore.ClearAsync"/>
-    public async ValueTask<Result<WriteResult>> ClearAsync(
+    public async ValueTask<Result<Outcome>> ClearAsync(
         Caller caller, long revisionFloor, CancellationToken cancellation)
     {
         if (AdmitClear(caller) is { } refusal) return refusal;
@@ -157,7 +157,7 @@ public sealed class StoreEngine(
         if (command.Version is { } claimed && revisionFloor == 0)
             return await command.ClaimAsync(claimed) ?? await store.ClearEpochAsync(claimed, cancellation);
         var current = await store.BeginClearAsync(cancellation);
-        if (current is not WriteResult.Committed { Revision: var epoch }) return current;
+        if (current is not Outcome.Committed { Revision: var epoch }) return current;
         if (await command.ClaimAsync(epoch) is { } denied) return denied;
 
         // A floor must be raised in the round that reads the epoch (rule R42).
@@ -170,11 +170,11 @@ public sealed class StoreEngine(
     public CommandReceipt? ReceiptOf(OperationId command) => store.Commands is { } all ? new(all, command) : null;
 
     /// <inheritdoc cref="INodeStore.BeginClearAsync"/>
-    public async ValueTask<Result<WriteResult>> BeginClearAsync(Caller caller, CancellationToken cancellation) =>
+    public async ValueTask<Result<Outcome>> BeginClearAsync(Caller caller, CancellationToken cancellation) =>
         RefusalOfClear(caller) is { } refusal ? refusal : await store.BeginClearAsync(cancellation);
 
     /// <inheritdoc cref="INodeStore.ClearEpochAsync"/>
-    public async ValueTask<Result<WriteResult>> ClearEpochAsync(
+    public async ValueTask<Result<Outcome>> ClearEpochAsync(
         Caller caller, long epoch, CancellationToken cancellation) =>
         AdmitClear(caller) is { } refusal ? refusal : await store.ClearEpochAsync(epoch, cancellation);
 
@@ -307,12 +307,12 @@ public sealed class StoreEngine(
     /// Returns the result of a retry's earlier attempt, or else the refusal. The store looks for that attempt before it
     /// checks the condition, so a condition that never holds turns the retry into a lookup.
     /// </summary>
-    private async ValueTask<Result<WriteResult>> FindEarlierAsync(
+    private async ValueTask<Result<Outcome>> FindEarlierAsync(
         Caller caller, Key key, Change retry, Refusal refusal, CancellationToken cancellation)
     {
         var lookup = retry with { Condition = Condition.At(long.MaxValue), KeepsReceipt = false };
         var found = await ApplyAsync(caller, key, lookup, cancellation);
-        return found.Value is WriteResult.ConditionFailed ? refusal : found;
+        return found.Value is Outcome.ConditionFailed ? refusal : found;
     }
 
     /// <summary>
@@ -352,7 +352,7 @@ public sealed class StoreEngine(
     /// Sends a validated change to the store. If it is subject to admission control, its latency is measured to adapt
     /// the write limit.
     /// </summary>
-    private async ValueTask<Result<WriteResult>> ApplyAsync(
+    private async ValueTask<Result<Outcome>> ApplyAsync(
         Caller caller, Key key, Change change, CancellationToken cancellation)
     {
         var (bytes, arrived) = (change.Value?.Bytes.Length ?? 0, time.GetTimestamp());

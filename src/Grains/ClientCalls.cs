@@ -46,7 +46,7 @@ internal static class ClientCalls
         var named = KeyOf(engine, key, valid.IsDelete);
         if (change.Deadline != 0) caller = caller with { Deadline = new(change.Deadline) };
         var written = await new AdmittedCalls(engine, caller).ChangeAsync(named, valid, cancellation);
-        return IfOverloaded(written.Refusal) ?? KeyWrite.From(written.OrThrow(nameof(key)));
+        return IfOverloaded(written.Refusal) ?? KeyWrite.From(written.OrThrow(nameof(key)).ToResult());
     }
 
     /// <summary>

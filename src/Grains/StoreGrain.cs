@@ -55,7 +55,7 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
         var (key, caller) = (engine.Sequences.KeyOf(Client, prefix), Client with { Deadline = new(put.Deadline) });
         cancellationToken.ThrowIfCancellationRequested();
         var pushed = await new AdmittedCalls(engine, caller).PushAsync(key.OrThrow(nameof(prefix)), put.ToChange());
-        return ClientCalls.IfOverloaded(pushed.Refusal) ?? KeyWrite.From(pushed.OrThrow(nameof(put)));
+        return ClientCalls.IfOverloaded(pushed.Refusal) ?? KeyWrite.From(pushed.OrThrow(nameof(put)).ToResult());
     }
 
     public async Task<TransactionReply> TransactAsync(TransactionCall call, CancellationToken cancellationToken)
@@ -77,31 +77,32 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
         var outcome = await new AdmittedCalls(engine, Client).TransactAsync(request, cancellationToken);
         if (ClientCalls.IfOverloaded(outcome.Refusal) is { } refused) return new(refused, false, [], null);
         var ended = outcome.OrThrow();
-        return new(KeyWrite.From(ended.Result), ended.Succeeded, [.. ended.Results.Select(ResultOf)], ended.RefusedAt);
+        var written = KeyWrite.From(ended.Result.ToResult());
+        return new(written, ended.Succeeded, [.. ended.Results.Select(ResultOf)], ended.RefusedAt);
 
         KeyOperation OperationOf(TransactionStep step) => new(KeyOf(step.Key), step.Change?.ToChange());
 
         static StepResult ResultOf(OperationResult result) => new(
             result.Read is { } read ? KeyRead.From(read) : null,
-            result.Written is { } written ? KeyWrite.From(written) : null);
+            result.Written is { } change ? KeyWrite.From(change.ToResult()) : null);
     }
 
     public async Task<KeyWrite> ClearAsync(CancellationToken cancellationToken)
     {
         using var span = ClientCalls.Trace();
         cancellationToken.ThrowIfCancellationRequested();
-        return KeyWrite.From((await engine.ClearAsync(Client, 0, cancellationToken)).OrThrow());
+        return KeyWrite.From((await engine.ClearAsync(Client, 0, cancellationToken)).OrThrow().ToResult());
     }
 
     public async Task<KeyWrite> BeginClearAsync(CancellationToken cancellationToken) =>
-        KeyWrite.From((await engine.BeginClearAsync(Client, cancellationToken)).OrThrow());
+        KeyWrite.From((await engine.BeginClearAsync(Client, cancellationToken)).OrThrow().ToResult());
 
     public async Task<KeyWrite> ClearEpochAsync(long epoch, CancellationToken cancellationToken)
     {
         using var span = ClientCalls.Trace();
         if (epoch < 0) throw new ArgumentException("The epoch must not be negative.", nameof(epoch));
         cancellationToken.ThrowIfCancellationRequested();
-        return KeyWrite.From((await engine.ClearEpochAsync(Client, epoch, cancellationToken)).OrThrow());
+        return KeyWrite.From((await engine.ClearEpochAsync(Client, epoch, cancellationToken)).OrThrow().ToResult());
     }
 
     public Task<WatchPage> WatchAsync(KeyWatch watch, CancellationToken cancellationToken)

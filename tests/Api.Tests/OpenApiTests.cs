@@ -256,8 +256,8 @@ public sealed class OpenApiTests : ApiTest
         await Node.SendAsync("POST", Push, Text("a"));
         var store = new ScriptedStore();
         await using var node = await ApiNode.StartAsync(store, View, Clock, l => l.MaxRequestsPerSecond = 5);
-        foreach (var end in new WriteResult[]
-            { new WriteResult.NotApplied("x"), new WriteResult.Unknown("x"), new WriteResult.InsufficientStorage("x") })
+        foreach (var end in new Outcome[]
+            { new Outcome.NotApplied("x"), new Outcome.Unknown("x"), new Outcome.InsufficientStorage("x") })
         {
             store.Write = end;
             await node.SendAsync("POST", Push, Text("a"));
@@ -274,7 +274,7 @@ public sealed class OpenApiTests : ApiTest
         await PutAsync("/q", "1");
         foreach (var target in new[] { Take, Take, "/_/take", Take + new string('x', 3000) }) await PostAsync(target);
         await PostAsync(Take, ("Origin", "null"));
-        var store = new ScriptedStore { Write = new WriteResult.Unknown("x") };
+        var store = new ScriptedStore { Write = new Outcome.Unknown("x") };
         store.Pages.Enqueue(new([new(Key.From("q"), new(new("1"u8.ToArray(), Value.Json), 1, null))], null));
         store.Pages.Enqueue(new([], null, "x"));
         await using var node = await ApiNode.StartAsync(store, View, Clock, l => l.MaxRequestsPerSecond = 3);
@@ -314,9 +314,9 @@ public sealed class OpenApiTests : ApiTest
         (await node.SendAsync("POST", Restores, Json(body))).Is(409);
         (await node.SendAsync("POST", Restores, Json("{}"))).Is(400);
         (await node.SendAsync("DELETE", Restores)).Is(400);
-        Func<WriteResult>[] outages =
+        Func<Outcome>[] outages =
         [
-            () => new WriteResult.NotApplied("x"), () => new WriteResult.Unknown("x"),
+            () => new Outcome.NotApplied("x"), () => new Outcome.Unknown("x"),
             () => throw new InvalidOperationException(),
         ];
         foreach (var method in new[] { "GET", "POST", "DELETE" })
@@ -348,7 +348,7 @@ public sealed class OpenApiTests : ApiTest
             do store.Pages.Clear();
             while ((await strict.SendAsync(method, target)).Status != 429);
         }
-        foreach (var end in new WriteResult[] { new WriteResult.Unknown(""), new WriteResult.InsufficientStorage("") })
+        foreach (var end in new Outcome[] { new Outcome.Unknown(""), new Outcome.InsufficientStorage("") })
         {
             store.Write = end;
             store.Pages.Enqueue(new([new(Key.From("f"), new(Value.FromText(""), 1, null, true))], null));
@@ -377,7 +377,7 @@ public sealed class OpenApiTests : ApiTest
             foreach (var more in new[] { "", "", "&x", new string('x', 3000) })
                 await node.SendAsync(method, target + more);
             await node.SendAsync(method, target, null, ("Origin", "null"));
-            foreach (var end in new WriteResult[] { new WriteResult.NotApplied("x"), new WriteResult.Unknown("x") })
+            foreach (var end in new Outcome[] { new Outcome.NotApplied("x"), new Outcome.Unknown("x") })
             {
                 (store.IsDown, store.Edit) = (true, end);
                 await node.SendAsync(method, target);
@@ -404,8 +404,8 @@ public sealed class OpenApiTests : ApiTest
         await Node.SendAsync("POST", Txn, Then(Put), ("Origin", "null"));
         var store = new ScriptedStore();
         await using var node = await ApiNode.StartAsync(store, View, Clock);
-        WriteResult[] ends =
-            [new WriteResult.NotApplied("x"), new WriteResult.Unknown("x"), new WriteResult.InsufficientStorage("x")];
+        Outcome[] ends =
+            [new Outcome.NotApplied("x"), new Outcome.Unknown("x"), new Outcome.InsufficientStorage("x")];
         foreach (var end in ends)
         {
             store.Write = end;
@@ -442,16 +442,16 @@ public sealed class OpenApiTests : ApiTest
     private async Task ProvokeByResultsAsync(ApiNode node, string path)
     {
         var and = path.Contains('?') ? '&' : '?';
-        WriteResult[] ends =
+        Outcome[] ends =
             [
-                new WriteResult.NotApplied("x"), new WriteResult.Unknown("x"), new WriteResult.InsufficientStorage("x"),
-                new WriteResult.Unknown("x") { IsForgotten = true },
+                new Outcome.NotApplied("x"), new Outcome.Unknown("x"), new Outcome.InsufficientStorage("x"),
+                new Outcome.Unknown("x") { Cause = Cause.Forgotten },
             ];
         foreach (var end in ends)
         {
             _script.Write = end;
             await node.SendAsync("PUT", path, Json("""{"value":1}"""));
-            if (end is not WriteResult.InsufficientStorage) await node.SendAsync("DELETE", path);
+            if (end is not Outcome.InsufficientStorage) await node.SendAsync("DELETE", path);
             await node.SendAsync("POST", $"{path}{and}op=increment");
         }
         _script.Read = new ReadResult.Unavailable("x");
@@ -476,14 +476,14 @@ public sealed class OpenApiTests : ApiTest
     private async Task ProvokeByResultsAsync(ApiNode node)
     {
         const string Get = """{"operations":[{"op":"get","key":"k"}]}""";
-        WriteResult[] ends = [new WriteResult.NotApplied("x"), new WriteResult.Unknown("x")];
+        Outcome[] ends = [new Outcome.NotApplied("x"), new Outcome.Unknown("x")];
         foreach (var end in ends)
         {
             _script.Write = end;
             await node.SendAsync("POST", "/clear");
         }
         var id = ("Idempotency-Key", "x");
-        WriteResult[] ofRestores = [new WriteResult.Unknown("x"), new WriteResult.InsufficientStorage("x")];
+        Outcome[] ofRestores = [new Outcome.Unknown("x"), new Outcome.InsufficientStorage("x")];
         foreach (var end in ofRestores)
         {
             _script.Write = end;

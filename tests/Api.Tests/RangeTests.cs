@@ -67,7 +67,7 @@ public sealed class RangeTests : ApiTest
     [Fact]
     public async Task A_take_whose_outcome_is_unknown_still_shows_the_entry()
     {
-        var store = new ScriptedStore { Write = new WriteResult.Unknown("No answer.") };
+        var store = new ScriptedStore { Write = new Outcome.Unknown("No answer.") };
         store.Pages.Enqueue(new([new(Key.From("q/1"), new(new("7"u8.ToArray(), Value.Json), 3, null))], "q/1"));
         await using var node = await ApiNode.StartAsync(store, View, Clock);
         var problem = (await node.SendAsync("POST", "/_/take?prefix=q/")).Is(504).Json;

@@ -6,20 +6,20 @@ public sealed class ResultTests : ApiTest
 {
     private readonly ScriptedStore _store = new();
 
-    public static TheoryData<WriteResult, int, string> Ends => new()
+    public static TheoryData<Outcome, int, string> Ends => new()
     {
-        { new WriteResult.NotApplied("The queue is full."), 503, "not-applied" },
-        { new WriteResult.InsufficientStorage("The disk of A, B is nearly full."), 507, "insufficient-storage" },
-        { new WriteResult.Unknown("No majority answered."), 504, "outcome-unknown" },
-        { new WriteResult.Unknown("Its id is gone.") { IsForgotten = true }, 500, "outcome-forgotten" },
-        { new WriteResult.IdempotencyMismatch(), 422, "idempotency-mismatch" },
-        { new WriteResult.ConditionFailed(7), 412, "condition-failed" },
-        { new WriteResult.NotANumber(7), 409, "not-a-number" },
-        { new WriteResult.Overflow(7), 409, "overflow" },
+        { new Outcome.NotApplied("The queue is full."), 503, "not-applied" },
+        { new Outcome.InsufficientStorage("The disk of A, B is nearly full."), 507, "insufficient-storage" },
+        { new Outcome.Unknown("No majority answered."), 504, "outcome-unknown" },
+        { new Outcome.Unknown("Its id is gone.") { Cause = Cause.Forgotten }, 500, "outcome-forgotten" },
+        { new Outcome.IdempotencyMismatch(), 422, "idempotency-mismatch" },
+        { new Outcome.ConditionFailed(7), 412, "condition-failed" },
+        { new Outcome.NotANumber(7), 409, "not-a-number" },
+        { new Outcome.Overflow(7), 409, "overflow" },
     };
 
     [Theory, MemberData(nameof(Ends))]
-    public async Task Every_outcome_of_a_change_has_its_answer(WriteResult end, int status, string name)
+    public async Task Every_outcome_of_a_change_has_its_answer(Outcome end, int status, string name)
     {
         _store.Write = end;
         List<ApiAnswer> answers = [await Node.SendAsync("POST", "/k?op=increment")];
@@ -38,7 +38,7 @@ public sealed class ResultTests : ApiTest
     [Fact]
     public async Task The_store_reason_reaches_the_client()
     {
-        _store.Write = new WriteResult.Unknown("The accept left.");
+        _store.Write = new Outcome.Unknown("The accept left.");
         Assert.Contains("The accept left.", (await PutAsync("/k", "1")).IsProblem(504, "outcome-unknown"));
         _store.Read = new ReadResult.Unavailable("Two nodes are silent.");
         var read = await GetAsync("/k");
@@ -69,7 +69,7 @@ public sealed class ResultTests : ApiTest
     {
         const string Received = "Idempotency-Received";
         var (id, age) = (("Idempotency-Key", "x"), ("Idempotency-Age", "1"));
-        _store.Write = new WriteResult.Unknown("No answer.");
+        _store.Write = new Outcome.Unknown("No answer.");
         var received = (await PutAsync("/k", "1", id)).Is(504).Header(Received)!;
         Assert.Equal($"{Clock.GetUtcNow().ToUnixTimeMilliseconds()}", received);
         Assert.Null((await PutAsync("/k", "1", id, age, (Received, received))).Is(504).Header(Received));

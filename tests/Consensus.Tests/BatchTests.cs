@@ -22,10 +22,10 @@ public sealed class BatchTests
             ]);
         Assert.Equal(
             [
-                new WriteResult.Committed(1, true),
-                new WriteResult.ConditionFailed(1),
-                new WriteResult.Committed(2, false),
-                new WriteResult.ConditionFailed(2),
+                new Outcome.Committed(1, true),
+                new Outcome.ConditionFailed(1),
+                new Outcome.Committed(2, false),
+                new Outcome.ConditionFailed(2),
             ],
             batch.Items.Select(i => i.Result));
         Assert.Equal(2, batch.Entry.Revision);
@@ -57,9 +57,9 @@ public sealed class BatchTests
     {
         var full = Batch.Apply(Unwritten, Enumerable.Range(1, 16).Select(i => Set($"z{i}"))).Entry;
         var alone = Sent("c", revision: 1);
-        Assert.IsType<WriteResult.Committed>(Batch.Apply(full, [alone]).Items[0].Result);
+        Assert.IsType<Outcome.Committed>(Batch.Apply(full, [alone]).Items[0].Result);
         var behind = Batch.Apply(full, [Set("a"), Sent("c", revision: 1)]);
-        Assert.IsType<WriteResult.Unknown>(behind.Items[1].Result);
+        Assert.IsType<Outcome.Unknown>(behind.Items[1].Result);
         Assert.Equal((17, 1), (behind.Entry.Revision, behind.Entry.Since));
     }
 
@@ -78,10 +78,10 @@ public sealed class BatchTests
     {
         var other = Batch.Apply(Entry.Unwritten(1, 5), [Set("c", print: 2)]).Entry;
         var fresh = Set("c", print: 1);
-        Assert.IsType<WriteResult.IdempotencyMismatch>(Batch.Apply(other, [fresh]).Items[0].Result);
+        Assert.IsType<Outcome.IdempotencyMismatch>(Batch.Apply(other, [fresh]).Items[0].Result);
         var sent = Set("c", print: 1);
         sent.Sent(5);
-        Assert.IsType<WriteResult.Unknown>(Batch.Apply(other, [sent]).Items[0].Result);
+        Assert.IsType<Outcome.Unknown>(Batch.Apply(other, [sent]).Items[0].Result);
     }
 
     [Theory]
@@ -93,8 +93,8 @@ public sealed class BatchTests
     public void A_fingerprint_of_zero_is_not_checked(uint first, uint second, bool same)
     {
         var batch = Batch.Apply(Unwritten, [Set("c", print: first), Set("c", print: second)]);
-        var again = new WriteResult.Committed(1, true);
-        Assert.Equal(same ? again : new WriteResult.IdempotencyMismatch(), batch.Items[1].Result);
+        var again = new Outcome.Committed(1, true);
+        Assert.Equal(same ? again : new Outcome.IdempotencyMismatch(), batch.Items[1].Result);
     }
 
     [Fact]
@@ -137,7 +137,7 @@ public sealed class BatchTests
         var create = Change.Set(Notation.Id("a"), X, Condition.Absent) with { AsOf = now };
         var batch = Batch.Apply(new Entry(1, 1, X, 100, 0, []), [new(create, 0), Delete("b", 1)]);
         Assert.True(batch.Entry.IsTombstone);
-        Assert.Equal(isOverdue, Assert.IsType<WriteResult.ConditionFailed>(batch.Items[0].Result).MetOverdue());
+        Assert.IsType(isOverdue ? typeof(Outcome.Overdue) : typeof(Outcome.ConditionFailed), batch.Items[0].Result);
     }
 
     /// <remarks>Rule R19.</remarks>
@@ -154,7 +154,7 @@ public sealed class BatchTests
         foreach (var change in changes)
         {
             var batch = Batch.Apply(new Entry(1, 1, X, 100, 0, []), [new(change with { AsOf = now }, 0)]);
-            Assert.Equal((isOverdue, !isOverdue), (batch.Items[0].Result.MetOverdue(), batch.IsAltered));
+            Assert.Equal((isOverdue, !isOverdue), (batch.Items[0].Result is Outcome.Overdue, batch.IsAltered));
         }
     }
 
@@ -165,8 +165,8 @@ public sealed class BatchTests
         var leased = new Entry(1, 1, X, 100, 0, []);
         var expired = Batch.Apply(leased, [Expiry("e", 100)]).Entry;
         Assert.Equal((true, 2, 100), (expired.IsExpiry, expired.Revision, expired.ExpiresAt));
-        Assert.Equal(new WriteResult.ConditionFailed(1), Batch.Apply(leased, [Expiry("e", 99)]).Items[0].Result);
-        Assert.Equal(new WriteResult.ConditionFailed(null), Batch.Apply(expired, [Expiry("f", 100)]).Items[0].Result);
+        Assert.Equal(new Outcome.ConditionFailed(1), Batch.Apply(leased, [Expiry("e", 99)]).Items[0].Result);
+        Assert.Equal(new Outcome.ConditionFailed(null), Batch.Apply(expired, [Expiry("f", 100)]).Items[0].Result);
         Assert.Empty(Batch.Apply(leased with { Lock = new(default, 1) }, [Expiry("e", 100)]).Items);
     }
 
@@ -177,8 +177,8 @@ public sealed class BatchTests
         var expiry = Expiry("e", 100);
         var first = Batch.Apply(new Entry(1, 1, X, 100, 0, []), [expiry]);
         first.MarkSent();
-        Assert.Equal(new WriteResult.Committed(2, false), Batch.Apply(first.Entry, [expiry]).Items[0].Result);
-        Assert.Same(OutcomeTable.Forgotten, Batch.Apply(new Entry(1, 30, X, 100, 14, []), [expiry]).Items[0].Result);
+        Assert.Equal(new Outcome.Committed(2, false), Batch.Apply(first.Entry, [expiry]).Items[0].Result);
+        Assert.Same(Outcome.Forgotten, Batch.Apply(new Entry(1, 30, X, 100, 14, []), [expiry]).Items[0].Result);
     }
 
     private static Proposal Expiry(string id, long overdue) => new(new ValueExpiry(Notation.Id(id), new(overdue)), 0);

@@ -14,7 +14,7 @@ public sealed class DroppedIdsTests
         Write(changes: 20_000, millisecondsEach: 0);
         foreach (var number in new[] { 1, 2, 4711, 19_000 })
         {
-            Assert.Equal(new WriteResult.Committed(number, number == 1, number), Recall(0, IdOf(0, number)).Result);
+            Assert.Equal(new Outcome.Committed(number, number == 1, number), Recall(0, IdOf(0, number)).Result);
             Assert.Equal(new(null, default), Recall(1, IdOf(0, number)));
         }
     }
@@ -37,7 +37,7 @@ public sealed class DroppedIdsTests
         {
             var change = new ChangeAttempt(Change.Increment(IdOf(0, number), 1));
             Assert.Equal(
-                new WriteResult.Committed(number, number == 1, number), _dropped.Find(Keys[0], change, _entries[0]));
+                new Outcome.Committed(number, number == 1, number), _dropped.Find(Keys[0], change, _entries[0]));
             Assert.Null(_dropped.Find(Keys[1], change, _entries[1]));
         }
         Assert.Null(_dropped.Find(Keys[0], new(Change.Increment(IdOf(0, 99_999), 1)), _entries[0]));
@@ -50,7 +50,7 @@ public sealed class DroppedIdsTests
         Write(changes: 80_000, millisecondsEach: 0, Hashed);
         for (var number = 1; number < 79_000; number += 499)
             Assert.Equal(
-                new WriteResult.Committed(number, number == 1, number),
+                new Outcome.Committed(number, number == 1, number),
                 _dropped.Find(Keys[0], new(Change.Increment(Hashed(0, number), 1)), _entries[0]));
 
         static OperationId Hashed(int key, long number) => IdempotencyKeys.ToOperationId(Keys[key], $"{number}");

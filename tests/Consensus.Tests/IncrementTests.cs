@@ -19,7 +19,7 @@ public sealed class IncrementTests
     {
         var batch = Increment(Holding(before), by);
         Assert.Equal(after, Encoding.ASCII.GetString(batch.Entry.Value!.Bytes.Span));
-        Assert.Equal(new WriteResult.Committed(8, false, long.Parse(after)), batch.Items[0].Result);
+        Assert.Equal(new Outcome.Committed(8, false, long.Parse(after)), batch.Items[0].Result);
     }
 
     [Theory]
@@ -36,7 +36,7 @@ public sealed class IncrementTests
     [InlineData("9223372036854775808")]
     [InlineData("100000000000000000000")]
     public void A_value_that_is_not_a_64_bit_integer_is_left_unchanged(string before) =>
-        Refused(new WriteResult.NotANumber(7), Holding(before), 1);
+        Refused(new Outcome.NotANumber(7), Holding(before), 1);
 
     [Theory]
     [InlineData("9223372036854775807", 1)]
@@ -44,7 +44,7 @@ public sealed class IncrementTests
     [InlineData("-9223372036854775808", -1)]
     [InlineData("-1", long.MinValue)]
     public void A_sum_beyond_64_bits_is_refused(string before, long by) =>
-        Refused(new WriteResult.Overflow(7), Holding(before), by);
+        Refused(new Outcome.Overflow(7), Holding(before), by);
 
     [Fact]
     public void It_keeps_the_media_type_and_the_expiry()
@@ -58,7 +58,7 @@ public sealed class IncrementTests
     {
         var change = Change.Increment(new(0, 1), 5, expiresAt: Noon);
         var batch = Batch.Apply(Entry.Unwritten(1, 7), [new(change, 0)]);
-        Assert.Equal(new WriteResult.Committed(8, true, 5), batch.Items[0].Result);
+        Assert.Equal(new Outcome.Committed(8, true, 5), batch.Items[0].Result);
         Assert.Equal((IntegerValue.Of(5, Value.Json), Noon), (batch.Entry.Value, batch.Entry.ExpiresAt));
     }
 
@@ -83,7 +83,7 @@ public sealed class IncrementTests
         Assert.Equal(before with { Revision = 8, ExpiresAt = 0, Applied = after.Applied }, after);
     }
 
-    private static void Refused(WriteResult expected, Entry entry, long by)
+    private static void Refused(Outcome expected, Entry entry, long by)
     {
         var batch = Increment(entry, by);
         Assert.Equal(expected, batch.Items[0].Result);

@@ -16,7 +16,7 @@ public sealed class ProposerTests
         Assert.Single(proposer.TakeEffects());
         proposer.Submit(new(null, long.MaxValue), 0);
         var refused = Assert.IsType<Effect.Complete>(Assert.Single(proposer.TakeEffects()));
-        Assert.IsType<WriteResult.NotApplied>(refused.Result);
+        Assert.IsType<Outcome.NotApplied>(refused.Result);
         Assert.Equal(Limits.ProposerQueue, proposer.Pending);
     }
 
@@ -68,14 +68,14 @@ public sealed class ProposerTests
         var change = new Proposal(Change.Set(new(0, 1), X), long.MaxValue);
         proposer.Submit(change, 0);
         var replica = new ScriptedReplica();
-        WriteResult? result = null;
+        Outcome? result = null;
         for (var effects = proposer.TakeEffects(); effects.Count > 0; effects = proposer.TakeEffects())
             foreach (var effect in effects)
                 if (effect is Effect.Broadcast sent)
                     proposer.Receive(new(1), sent.Round, replica.On(sent.Request), 0);
                 else
                     result = ((Effect.Complete)effect).Result;
-        Assert.Equal(new WriteResult.Committed(1, true), result);
+        Assert.Equal(new Outcome.Committed(1, true), result);
     }
 
     /// <remarks>docs/internals/protocol/nodes.md, rule R45.</remarks>

@@ -23,27 +23,27 @@ public sealed class RepeatTests
     {
         var repeat = Change("x") with { Age = 500, SentAfter = At(firstSent) };
         var result = Batch.Apply(Busy, [new(repeat, 0)]).Items[0].Result;
-        Assert.Equal(isForgotten, result is WriteResult.Unknown { IsForgotten: true });
-        Assert.Equal(!isForgotten, result is WriteResult.Committed);
+        Assert.Equal(isForgotten, result is Outcome.Unknown { IsForgotten: true });
+        Assert.Equal(!isForgotten, result is Outcome.Committed);
     }
 
     [Fact]
     public void It_gets_its_first_result_while_the_entry_has_its_id()
     {
         var repeat = Change("c9") with { Age = 500, SentAfter = At(9) };
-        Assert.Equal(new WriteResult.Committed(10, false), Batch.Apply(Busy, [new(repeat, 0)]).Items[0].Result);
+        Assert.Equal(new Outcome.Committed(10, false), Batch.Apply(Busy, [new(repeat, 0)]).Items[0].Result);
     }
 
     [Fact]
-    public void One_that_does_not_say_its_age_is_applied_as_before() => Assert.IsType<WriteResult.Committed>(
+    public void One_that_does_not_say_its_age_is_applied_as_before() => Assert.IsType<Outcome.Committed>(
         Batch.Apply(Busy, [new(Change("c1"), 0)]).Items[0].Result);
 
     [Fact]
     public void An_old_one_is_applied_only_if_the_key_never_lost_an_id()
     {
         var repeat = Change("x") with { Age = 900_000, SentAfter = OrleansKv.Change.LongAgo };
-        Assert.IsType<WriteResult.Committed>(Batch.Apply(Entry.Unwritten(1, 0), [new(repeat, 0)]).Items[0].Result);
-        Assert.Same(OutcomeTable.Forgotten, Batch.Apply(Entry.Unwritten(1, 7), [new(repeat, 0)]).Items[0].Result);
+        Assert.IsType<Outcome.Committed>(Batch.Apply(Entry.Unwritten(1, 0), [new(repeat, 0)]).Items[0].Result);
+        Assert.Same(Outcome.Forgotten, Batch.Apply(Entry.Unwritten(1, 7), [new(repeat, 0)]).Items[0].Result);
     }
 
     [Fact]

@@ -68,7 +68,7 @@ public sealed class CallerTests : IDisposable
         await engine.ChangeAsync(caller, Other, Put, default);
         var limited = caller with { Rules = new() { HasNodeLimits = true } };
         var taken = (await engine.TakeAsync(limited, new("other/", null, 1), null, _ => 0, default)).OrThrow();
-        Assert.Equal((true, Other), (taken!.Outcome is WriteResult.Committed, taken.Entry!.Key));
+        Assert.Equal((true, Other), (taken!.Outcome is Outcome.Committed, taken.Entry!.Key));
     }
 
     [Fact]
@@ -85,7 +85,7 @@ public sealed class CallerTests : IDisposable
     {
         var caller = new Caller(Grant.Everything("a test"), new() { IgnoresMediaTypes = ignores });
         var draft = new KeyDraft(_engine, caller, new(Value.FromJson(1), 1, null));
-        Assert.Equal(ignores, draft.Append(Value.FromText("x")) is WriteResult.Committed);
+        Assert.Equal(ignores, draft.Append(Value.FromText("x")) is Outcome.Committed);
         Assert.Equal(ignores ? Value.FromText("1x") : Value.FromJson(1), draft.String);
     }
 }

@@ -65,7 +65,7 @@ public sealed class DraftTests : IDisposable
             time.Advance(TimeSpan.FromMilliseconds(2));
             return editing.IsCompleted;
         });
-        Assert.IsType<WriteResult.Committed>((await editing).Value);
+        Assert.IsType<Outcome.Committed>((await editing).Value);
         var read = await engine.GetAsync(Redis, key, Consistency.Linearizable, default);
         Assert.Equal(Value.FromText("x"), Assert.IsType<ReadResult.Found>(read.Value).Value);
         Assert.Equal((2, 0), (attempts, drafts.Used));
@@ -74,7 +74,7 @@ public sealed class DraftTests : IDisposable
         {
             try
             {
-                return draft.Append(Value.FromText("x")) is WriteResult.Committed;
+                return draft.Append(Value.FromText("x")) is Outcome.Committed;
             }
             finally
             {

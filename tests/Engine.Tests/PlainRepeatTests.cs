@@ -26,7 +26,7 @@ public sealed class PlainRepeatTests : ThreeEngines
         _servers = [.. Engines.Select(engine => new ApiServer(engine) { DisposesEngine = false })];
         await Task.WhenAll(_servers.Select(server => server.StartAsync()));
         await Poll.UntilAsync("the token is created", async () => (await Engines[0].Access.CreateAsync(
-            Anyone, new(Admin, MemorySystem.HashOf(Admin), Role.Admin), default)).Value is WriteResult.Committed);
+            Anyone, new(Admin, MemorySystem.HashOf(Admin), Role.Admin), default)).Value is Outcome.Committed);
     }
 
     protected override async Task StopAsync()

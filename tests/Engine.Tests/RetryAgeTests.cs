@@ -33,7 +33,7 @@ public sealed class RetryAgeTests : IDisposable
             : _engine.ChangeAsync(Patient, Key.From("k"), IncrementOf(seconds), default);
         places.ForEach(place => place.Dispose());
         _time.Advance(Wait);
-        Assert.IsType<WriteResult.Committed>((await sending).OrThrow());
+        Assert.IsType<Outcome.Committed>((await sending).OrThrow());
         Assert.Equal(TimeSpan.FromSeconds(expected), _store.LastChange!.RepeatAge);
     }
 
@@ -49,7 +49,7 @@ public sealed class RetryAgeTests : IDisposable
         _time.Advance(Wait);
         gate.SetResult();
         await ahead;
-        Assert.IsType<WriteResult.Committed>((await sending).OrThrow());
+        Assert.IsType<Outcome.Committed>((await sending).OrThrow());
         Assert.Equal(TimeSpan.FromSeconds(2) + Wait, _store.LastChange!.RepeatAge);
     }
 

@@ -53,7 +53,7 @@ public sealed class SequenceClusterTests : ThreeEngines
         var put = new Idempotency($"{number}").Identify(Prefix, Change.Set(default, Value.FromText($"{number}")));
         while (true)
             if ((await writer.PushAsync(Anyone, Prefix, put)).OrThrow() is var result
-                and not (WriteResult.NotApplied or WriteResult.Unknown))
+                and not (Outcome.NotApplied or Outcome.Unknown))
                 return result.OrThrow(Prefix.Text).Number!.Value;
     }
 

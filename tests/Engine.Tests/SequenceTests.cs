@@ -24,7 +24,7 @@ public sealed class SequenceTests : IDisposable
             Assert.Equal(position, await PositionAsync("x", $"{position}"));
         foreach (var key in await KeysAsync(Jobs)) await ChangeAsync(Key.From(key), null);
         Assert.Equal(1, await PositionAsync("first", "id"));
-        Assert.IsType<WriteResult.IdempotencyMismatch>(await PushAsync("another value", "id"));
+        Assert.IsType<Outcome.IdempotencyMismatch>(await PushAsync("another value", "id"));
         Assert.Equal(100, await PositionAsync("x"));
         Assert.Equal([Head.Text, SequenceKeys.KeyAt(Jobs, 100)], await KeysAsync(""));
     }
@@ -42,7 +42,7 @@ public sealed class SequenceTests : IDisposable
         foreach (var wrong in new[] { "text", "-1", $"{long.MaxValue}" })
         {
             await ChangeAsync(Head, Value.FromText(wrong));
-            Assert.Contains($"'{Head}' must hold", Assert.IsType<WriteResult.WrongType>(await PushAsync("x")).Reason);
+            Assert.Contains($"'{Head}' must hold", Assert.IsType<Outcome.WrongType>(await PushAsync("x")).Reason);
         }
     }
 
@@ -79,7 +79,7 @@ public sealed class SequenceTests : IDisposable
 
     public void Dispose() => _engine.Dispose();
 
-    private async Task<WriteResult> PushAsync(string text, string? id = null)
+    private async Task<Outcome> PushAsync(string text, string? id = null)
     {
         var (prefix, put) = (Key.From(Jobs), Change.Set(default, Value.FromText(text)));
         return (await _writer.PushAsync(Anyone, prefix, id is null ? put : new Idempotency(id).Identify(prefix, put)))

@@ -51,7 +51,7 @@ public sealed class TransactionClusterTests : ThreeEngines
             var (seen, sum) = (new List<long>(), 0L);
             while (seen.Count < 10)
                 if ((await editor.EditAsync(Anyone, Shared, draft => sum = SumOf(draft.Increment(1)))).Value
-                    is WriteResult.Committed)
+                    is Outcome.Committed)
                     seen.Add(sum);
             return seen;
         }
@@ -64,7 +64,7 @@ public sealed class TransactionClusterTests : ThreeEngines
             return seen;
         }
 
-        static long SumOf(WriteResult result) => result.OrThrow(Shared.Text).Number!.Value;
+        static long SumOf(Outcome result) => result.OrThrow(Shared.Text).Number!.Value;
     }
 
     /// <remarks>Rule R109. Few keys are measured under their locks, and many before they are locked.</remarks>
@@ -88,7 +88,7 @@ public sealed class TransactionClusterTests : ThreeEngines
             Assert.Equal(1, again.Results[0].Written!.OrThrow("").Number);
         }
         var other = await Engines[2].TransactAsync(Anyone, request with { Idempotency = new("new") }, _ => 0, default);
-        Assert.IsType<WriteResult.TooLong>(other.OrThrow().Result);
+        Assert.IsType<Outcome.TooLong>(other.OrThrow().Result);
 
         static Change Put(int bytes) => Change.Set(default, new Value(new byte[bytes], Value.Binary));
     }

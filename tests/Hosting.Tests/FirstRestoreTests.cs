@@ -259,9 +259,9 @@ public sealed class FirstRestoreTests : IAsyncLifetime
     /// <returns>The revision.</returns>
     private async Task<long> SetAsync(string key)
     {
-        var (change, result) = (Change.Set(_running[A].Ids.Next(), Value.FromText("newer")), default(WriteResult));
+        var (change, result) = (Change.Set(_running[A].Ids.Next(), Value.FromText("newer")), default(Outcome));
         await Poll.UntilAsync("it is written", async () =>
-            (result = await _running[A].Store.ChangeAsync(Key.From(key), change, default)) is WriteResult.Committed);
-        return ((WriteResult.Committed)result!).Revision;
+            (result = await _running[A].Store.ChangeAsync(Key.From(key), change, default)) is Outcome.Committed);
+        return ((Outcome.Committed)result!).Revision;
     }
 }

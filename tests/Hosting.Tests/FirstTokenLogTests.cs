@@ -13,12 +13,12 @@ public sealed class FirstTokenLogTests
             "Error: The token 'admin' was not created from the configuration: the table is damaged. Restart the node to"
             + " try again, or create the token with 'kv token bootstrap'",
             Assert.Single(log));
-        log = await LogOfAsync(() => new WriteResult.Committed(1, true));
+        log = await LogOfAsync(() => new Outcome.Committed(1, true));
         Assert.Equal("Information: The token 'admin' was created from the configuration", Assert.Single(log));
-        Assert.Empty(await LogOfAsync(() => new WriteResult.ConditionFailed(1)));
+        Assert.Empty(await LogOfAsync(() => new Outcome.ConditionFailed(1)));
     }
 
-    private static async Task<IReadOnlyCollection<string>> LogOfAsync(Func<WriteResult> write)
+    private static async Task<IReadOnlyCollection<string>> LogOfAsync(Func<Outcome> write)
     {
         var log = new NotedLog();
         await HostedNode.CreateFirstTokenAsync(
@@ -26,7 +26,7 @@ public sealed class FirstTokenLogTests
         return log.Lines;
     }
 
-    private sealed class Store(Func<WriteResult> write) : ISystemStore
+    private sealed class Store(Func<Outcome> write) : ISystemStore
     {
         public Task<ReadResult> GetAsync(string name, CancellationToken cancellationToken) =>
             throw new InvalidOperationException("It is not read.");
@@ -34,7 +34,7 @@ public sealed class FirstTokenLogTests
         public Task<ReadResult> SettleAsync(string name, CancellationToken cancellationToken) =>
             GetAsync(name, cancellationToken);
 
-        public async Task<WriteResult> CompareAndSetAsync(
+        public async Task<Outcome> CompareAndSetAsync(
             string name, Value value, long? revision, CancellationToken cancellationToken)
         {
             await Task.Yield();

@@ -44,7 +44,7 @@ public sealed class ChannelTests : RespTest
     [Fact]
     public async Task A_message_of_a_transaction_is_sent_only_after_its_commit()
     {
-        var store = new MemoryStore(TimeProvider.System) { BeforeTransaction = _ => new WriteResult.NotApplied("") };
+        var store = new MemoryStore(TimeProvider.System) { BeforeTransaction = _ => new Outcome.NotApplied("") };
         var node = await StartAsync(store);
         var (client, subscriber) = (await ConnectAsync(node), await ConnectAsync(node));
         await subscriber.AskAsync("SUBSCRIBE c");

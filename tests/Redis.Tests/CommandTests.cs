@@ -33,7 +33,7 @@ public sealed class CommandTests : RespTest
         var store = new HookedStore(new MemoryStore(time))
         {
             Change = (_, change, apply) => change.Condition.Kind is ConditionKind.Always or ConditionKind.Exists
-                ? Task.FromResult<WriteResult>(new WriteResult.WrongType(""))
+                ? Task.FromResult<Outcome>(new Outcome.WrongType(""))
                 : apply(),
         };
         await RunAsync(await ConnectAsync(await StartAsync(store, time, watch: new QuietWatch())), part);

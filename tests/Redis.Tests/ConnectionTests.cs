@@ -176,7 +176,7 @@ public sealed class ConnectionTests : RespTest
     public async Task Without_a_majority_a_read_is_an_error_and_never_nil()
     {
         var store = new ScriptedStore { Read = new ReadResult.Unavailable("No majority.") };
-        store.Write = new WriteResult.NotApplied("No majority.");
+        store.Write = new Outcome.NotApplied("No majority.");
         var client = await ConnectAsync(await StartAsync(store));
         var replies = await client.AskAsync("GET k", "MGET a b", "DEL a b", "LPOP l");
         Assert.All(replies.Split(" | "), reply => Assert.StartsWith("-TRYAGAIN", reply));

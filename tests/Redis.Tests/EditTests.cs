@@ -51,7 +51,7 @@ public sealed class EditTests : RespTest
         {
             _changes++;
             await apply();
-            return new WriteResult.Unknown("No majority answered.");
+            return new Outcome.Unknown("No majority answered.");
         };
         var client = await ConnectAsync(await StartAsync(_store));
         Assert.Matches(@"^-UNKNOWN The change may or may not .* \| \$1 1$", await client.AskAsync(command, "GET k"));
@@ -68,8 +68,8 @@ public sealed class EditTests : RespTest
         _store.Change = async (key, _, apply) => key switch
         {
             "a" => await apply(),
-            "full" => new WriteResult.InsufficientStorage(""),
-            _ => new WriteResult.NotApplied(""),
+            "full" => new Outcome.InsufficientStorage(""),
+            _ => new Outcome.NotApplied(""),
         };
         Assert.StartsWith(reply, await (await ConnectAsync(await StartAsync(_store))).AskAsync(command));
     }
@@ -99,7 +99,7 @@ public sealed class EditTests : RespTest
     }
 
     /// <summary>As full disks do. Commands then change their keys one by one, by compare-and-set.</summary>
-    private void RefuseLocks() => _store.Inner.BeforeTransaction = _ => new WriteResult.InsufficientStorage("");
+    private void RefuseLocks() => _store.Inner.BeforeTransaction = _ => new Outcome.InsufficientStorage("");
 
     private async Task OvertakeAsync(string key) =>
         await _store.Inner.ChangeAsync(Key.From(key), Change.Increment(new(1, ++_overtaken), 1), default);

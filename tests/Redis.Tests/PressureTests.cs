@@ -94,9 +94,9 @@ public sealed class PressureTests : RespTest
         {
             Change = async (key, _, apply) => key switch
             {
-                "refused" => new WriteResult.NotApplied(""),
-                "unknown" => new WriteResult.Unknown(""),
-                "full" => new WriteResult.InsufficientStorage(""),
+                "refused" => new Outcome.NotApplied(""),
+                "unknown" => new Outcome.Unknown(""),
+                "full" => new Outcome.InsufficientStorage(""),
                 _ => await apply(),
             },
         };

@@ -63,7 +63,7 @@ public sealed class TransactionTests : RespTest
     [Fact]
     public async Task A_run_that_loses_goes_one_by_one_and_so_do_the_next_commands()
     {
-        _store.BeforeTransaction = plan => Noted(plan, new WriteResult.NotApplied(""));
+        _store.BeforeTransaction = plan => Noted(plan, new Outcome.NotApplied(""));
         var client = await NewClientAsync();
         Assert.Equal(":1 | :1 | :2", await client.AskAsync("INCR a", "INCR b", "INCR a"));
         Assert.Equal(":3 | :2 | :4", await client.AskAsync("INCR a", "INCR b", "INCR a"));
@@ -73,7 +73,7 @@ public sealed class TransactionTests : RespTest
     [Fact]
     public async Task A_run_with_an_unknown_outcome_is_not_repeated()
     {
-        _store.BeforeTransaction = _ => new WriteResult.Unknown("");
+        _store.BeforeTransaction = _ => new Outcome.Unknown("");
         Assert.Matches(
             @"^-UNKNOWN [^|]* \| -TRYAGAIN [^|]* \| -UNKNOWN [^|]* \| \$-1$",
             await (await NewClientAsync()).AskAsync("INCR a", "GET b", "INCR b", "GET a"));
@@ -113,7 +113,7 @@ public sealed class TransactionTests : RespTest
     [Fact]
     public async Task A_transaction_whose_watch_has_failed_is_not_carried_out()
     {
-        _store.BeforeTransaction = _ => new WriteResult.NotApplied("");
+        _store.BeforeTransaction = _ => new Outcome.NotApplied("");
         Assert.Matches(
             @"^-TRYAGAIN .* \| -EXECABORT .* \| :0$",
             await (await NewClientAsync()).AskAsync("WATCH k", "MULTI", "SET k v", "EXEC", "EXISTS k"));
@@ -149,7 +149,7 @@ public sealed class TransactionTests : RespTest
         Assert.Equal(":0", await client.AskAsync("DBSIZE"));
         await client.AskAsync(["MULTI", .. Many(most, i => $"SET k{i} v")]);
         Assert.StartsWith($"*{most} +OK", await client.AskAsync("EXEC"));
-        _store.BeforeTransaction = _ => new WriteResult.InsufficientStorage("");
+        _store.BeforeTransaction = _ => new Outcome.InsufficientStorage("");
         Assert.StartsWith("-OOM", await client.AskAsync("MSET a 1 b 2"));
         Assert.Matches("^-OOM .*one key per command", await client.AskAsync("DEL k0 k1"));
         Assert.Equal(":1", await client.AskAsync("DEL k0"));
@@ -172,11 +172,11 @@ public sealed class TransactionTests : RespTest
         ]));
 
     [Theory, InlineData(false), InlineData(true)]
-    public async Task Overload_or_contention_does_not_split_a_command_on_many_keys(bool isContended)
+    public async Task Overload_or_contention_does_not_split_a_command_on_many_keys(bool isOverloaded)
     {
         var client = await NewClientAsync();
-        var cause = isContended ? Cause.Contended : default;
-        _store.BeforeTransaction = _ => new WriteResult.NotApplied("") { Cause = cause };
+        var cause = isOverloaded ? Cause.Overloaded : Cause.None;
+        _store.BeforeTransaction = _ => new Outcome.NotApplied("") { Cause = cause };
         foreach (var name in new[] { "DEL", "MGET", "MSET" })
             Assert.StartsWith("-TRYAGAIN", await client.AskAsync(name + string.Concat(Many(129, i => $" k{i} v"))));
         Assert.Equal(":0", await client.AskAsync("DBSIZE"));
@@ -236,7 +236,7 @@ public sealed class TransactionTests : RespTest
 
     private async Task<RespClient> NewClientAsync() => await ConnectAsync(await StartAsync(_store, _time));
 
-    private WriteResult? Noted(TransactionPlan plan, WriteResult? result)
+    private Outcome? Noted(TransactionPlan plan, Outcome? result)
     {
         _plans.Add(plan);
         return result;

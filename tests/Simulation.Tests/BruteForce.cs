@@ -18,7 +18,7 @@ internal static class BruteForce
         foreach (var next in left.Where(o => o.Invoked < latest))
         {
             var rest = left.Where(o => !ReferenceEquals(o, next)).ToList();
-            if (next.Outcome == Outcome.Settled && Extends(rest, state)) return true;
+            if (next.Outcome == Ending.Settled && Extends(rest, state)) return true;
             if (state.After(next, latest) is { } after && Extends(rest, after)) return true;
         }
         return false;
@@ -50,16 +50,16 @@ internal static class RandomHistory
     private static Operation Next(Dice dice, RegisterState state, int number) =>
         dice.Pick(0, 0, 1, 2, 2, 3, 4, 5, 6) switch
         {
-            0 => new(Put, 0, 0, Outcome.Committed, default, number, state.Revision + 1, state.Value == 0),
-            1 => new(Delete, 0, 0, Outcome.Committed, Condition.Exists, 0, state.Revision + 1),
-            2 when state.Value == 0 => new(Get, 0, 0, Outcome.Absent),
-            2 => new(Get, 0, 0, Outcome.Found, default, state.Value, state.Revision),
+            0 => new(Put, 0, 0, Ending.Committed, default, number, state.Revision + 1, state.Value == 0),
+            1 => new(Delete, 0, 0, Ending.Committed, Condition.Exists, 0, state.Revision + 1),
+            2 when state.Value == 0 => new(Get, 0, 0, Ending.Absent),
+            2 => new(Get, 0, 0, Ending.Found, default, state.Value, state.Revision),
             4 => new(
-                Increment, 0, 0, Outcome.Committed, default, state.Value + 10, state.Revision + 1,
+                Increment, 0, 0, Ending.Committed, default, state.Value + 10, state.Revision + 1,
                 state.Value == 0, 10),
-            5 => new(Touch, 0, 0, Outcome.Committed, Condition.Exists, 0, state.Revision + 1),
+            5 => new(Touch, 0, 0, Ending.Committed, Condition.Exists, 0, state.Revision + 1),
             6 => Conditional(dice, state, number),
-            _ => new(Clear, 0, 0, Outcome.Committed),
+            _ => new(Clear, 0, 0, Ending.Committed),
         };
 
     private static Operation Conditional(Dice dice, RegisterState state, int number)
@@ -67,10 +67,10 @@ internal static class RandomHistory
         var expected = dice.Pick(state.Revision, state.Revision, state.Revision + 1);
         var condition = dice.Chance(0.3) ? Condition.Absent : Condition.At(expected);
         var put = new Operation(
-            Put, 0, 0, Outcome.Committed, condition, number, state.Revision + 1, state.Value == 0);
+            Put, 0, 0, Ending.Committed, condition, number, state.Revision + 1, state.Value == 0);
         var current = state.Value == 0 ? 0 : state.Revision;
         return state.After(put, 0) is null
-            ? put with { Outcome = Outcome.ConditionFailed, Revision = current, Created = false }
+            ? put with { Outcome = Ending.ConditionFailed, Revision = current, Created = false }
             : put;
     }
 
@@ -78,13 +78,13 @@ internal static class RandomHistory
     {
         1 when !RegisterState.IsQuery(o) => o with
         {
-            Outcome = Outcome.Unknown,
+            Outcome = Ending.Unknown,
             Returned = long.MaxValue,
             Revision = o.Kind != Clear && dice.Chance(0.3) ? o.Revision : 0,
             Created = false,
         },
-        2 when o.Outcome == Outcome.Found => o with { Value = (int)dice.Between(1, 6) },
-        2 when o.Outcome == Outcome.Committed => o with { Outcome = Outcome.Settled, Revision = 0 },
+        2 when o.Outcome == Ending.Found => o with { Value = (int)dice.Between(1, 6) },
+        2 when o.Outcome == Ending.Committed => o with { Outcome = Ending.Settled, Revision = 0 },
         3 => o with { Invoked = o.Invoked + 30, Returned = o.IsOptional ? o.Returned : o.Returned + 40 },
         _ => o,
     };

@@ -9,7 +9,7 @@ public sealed class ExpiryModelTests
 
     /// <summary>Its expiry is between 95 and 130, so it may vanish after 90, and no read finds it after 140.</summary>
     private static readonly Operation Lease =
-        new(Put, 0, 20, Outcome.Committed, Value: 7, Revision: 1, Created: true) { TimeToLive = Ttl };
+        new(Put, 0, 20, Ending.Committed, Value: 7, Revision: 1, Created: true) { TimeToLive = Ttl };
 
     [Theory]
     [InlineData(89, false), InlineData(91, true)]
@@ -27,7 +27,7 @@ public sealed class ExpiryModelTests
     [InlineData(Put, false), InlineData(Touch, false), InlineData(Increment, true), InlineData(Append, true)]
     public void Only_increments_and_appends_keep_an_expiry(OperationKind kind, bool mayVanish)
     {
-        var next = new Operation(kind, 30, 40, Outcome.Committed, Value: 8, Revision: 2, By: 1);
+        var next = new Operation(kind, 30, 40, Ending.Committed, Value: 8, Revision: 2, By: 1);
         Assert.True(Linearizability.Holds([Lease, next]));
         Assert.Equal(mayVanish, Linearizability.Holds([Lease, next, Absent(500)]));
     }
@@ -36,7 +36,7 @@ public sealed class ExpiryModelTests
     [InlineData(611, true), InlineData(612, false)]
     public void An_unknown_write_counts_from_its_first_sight_at_the_latest(long shown, bool holds)
     {
-        var unknown = Lease with { Outcome = Outcome.Unknown, Returned = long.MaxValue, Revision = 0 };
+        var unknown = Lease with { Outcome = Ending.Unknown, Returned = long.MaxValue, Revision = 0 };
         Assert.Equal(holds, Linearizability.Holds([unknown, Found(500, shown)]));
     }
 
@@ -46,13 +46,13 @@ public sealed class ExpiryModelTests
 
     [Fact]
     public void No_delete_finds_an_overdue_value() => Assert.False(
-        Linearizability.Holds([Lease, new(Delete, 500, 501, Outcome.Committed, Condition.Exists, Revision: 2)]));
+        Linearizability.Holds([Lease, new(Delete, 500, 501, Ending.Committed, Condition.Exists, Revision: 2)]));
 
     [Theory]
     [InlineData(Increment), InlineData(Append), InlineData(Touch)]
     public void No_change_builds_on_an_overdue_value(OperationKind kind)
     {
-        var next = new Operation(kind, 140, 150, Outcome.Committed, Condition.Exists, Value: 8, Revision: 2, By: 1);
+        var next = new Operation(kind, 140, 150, Ending.Committed, Condition.Exists, Value: 8, Revision: 2, By: 1);
         Assert.True(Linearizability.Holds([Lease, next]));
         Assert.False(Linearizability.Holds([Lease, next with { Invoked = 141 }]));
     }
@@ -60,7 +60,7 @@ public sealed class ExpiryModelTests
     [Theory]
     [InlineData(140, true), InlineData(141, false)]
     public void An_overdue_value_fails_no_condition(int time, bool holds) => Assert.Equal(
-        holds, Linearizability.Holds([Lease, new(Put, time, 150, Outcome.ConditionFailed, Condition.Absent, 8, 1)]));
+        holds, Linearizability.Holds([Lease, new(Put, time, 150, Ending.ConditionFailed, Condition.Absent, 8, 1)]));
 
     [Theory]
     [InlineData(199, false), InlineData(200, true), InlineData(201, false)]
@@ -84,7 +84,7 @@ public sealed class ExpiryModelTests
     }
 
     private static Operation Found(int time, long shown) =>
-        new(Get, time, time + 1, Outcome.Found, Value: 7, Revision: 1) { ExpiresAt = shown };
+        new(Get, time, time + 1, Ending.Found, Value: 7, Revision: 1) { ExpiresAt = shown };
 
-    private static Operation Absent(int time) => new(Get, time - 1, time, Outcome.Absent);
+    private static Operation Absent(int time) => new(Get, time - 1, time, Ending.Absent);
 }

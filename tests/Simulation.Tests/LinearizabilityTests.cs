@@ -6,15 +6,15 @@ namespace OrleansKv.Simulation;
 public sealed class LinearizabilityTests
 {
     private static Operation Wrote(int from, int to, int value, long revision, bool created = false) =>
-        new(Put, from, to, Outcome.Committed, default, value, revision, created);
+        new(Put, from, to, Ending.Committed, default, value, revision, created);
 
     private static Operation Lost(int from, int value) =>
-        new(Put, from, long.MaxValue, Outcome.Unknown, default, value);
+        new(Put, from, long.MaxValue, Ending.Unknown, default, value);
 
     private static Operation Found(int from, int to, int value, long revision) =>
-        new(Get, from, to, Outcome.Found, default, value, revision);
+        new(Get, from, to, Ending.Found, default, value, revision);
 
-    private static Operation Absent(int from, int to) => new(Get, from, to, Outcome.Absent);
+    private static Operation Absent(int from, int to) => new(Get, from, to, Ending.Absent);
 
     [Fact]
     public void A_read_after_a_write_finds_it() =>
@@ -49,25 +49,25 @@ public sealed class LinearizabilityTests
     public void A_failed_condition_tells_what_was_in_place() => Assert.False(Linearizability.Holds(
     [
         Wrote(1, 2, 7, 5, created: true),
-        new(Put, 3, 4, Outcome.ConditionFailed, Condition.At(4), 8, 6),
+        new(Put, 3, 4, Ending.ConditionFailed, Condition.At(4), 8, 6),
     ]));
 
     [Fact]
     public void A_condition_that_held_must_not_fail() => Assert.False(Linearizability.Holds(
     [
         Wrote(1, 2, 7, 5, created: true),
-        new(Put, 3, 4, Outcome.ConditionFailed, Condition.At(5), 8, 5),
+        new(Put, 3, 4, Ending.ConditionFailed, Condition.At(5), 8, 5),
     ]));
 
     [Fact]
     public void A_clear_leaves_nothing() => Assert.False(Linearizability.Holds(
-        [Wrote(1, 2, 7, 1, created: true), new(Clear, 3, 4, Outcome.Committed), Found(5, 6, 7, 1)]));
+        [Wrote(1, 2, 7, 1, created: true), new(Clear, 3, 4, Ending.Committed), Found(5, 6, 7, 1)]));
 
     [Fact]
     public void A_clear_without_an_answer_may_leave_all() => Assert.True(Linearizability.Holds(
     [
         Wrote(1, 2, 7, 1, created: true),
-        new(Clear, 3, long.MaxValue, Outcome.Unknown),
+        new(Clear, 3, long.MaxValue, Ending.Unknown),
         Found(5, 6, 7, 1),
     ]));
 

@@ -14,12 +14,12 @@ public sealed class RepeatedChangeModelTests
         var put = Change.Set(world.NewId(), Attempt.ValueOf(7), Condition.Always, 0);
         var retry = except == "an age" ? put with { RepeatAge = TimeSpan.FromSeconds(1) } : put;
         var isCleared = except != "no clear";
-        var answer = new WriteResult.Committed(3, Created: isCleared);
+        var answer = new Outcome.Committed(3, Created: isCleared);
 
         var first = history.Begin(key, put);
         var retries = except == "no overlap" ? null : BeginRetries();
         history.BeginGet(key).End(world.Stamp(), new ReadResult.Found(put.Value!, 1, null));
-        if (isCleared) history.BeginClear().End(world.Stamp(), new WriteResult.Committed(0, Created: false));
+        if (isCleared) history.BeginClear().End(world.Stamp(), new Outcome.Committed(0, Created: false));
         first.End(world.Stamp(), answer);
         foreach (var attempt in retries ?? BeginRetries()) attempt.End(world.Stamp(), answer);
 

@@ -9,7 +9,7 @@ public partial class Layers
     {
         ["Core"] = [],
         ["Common"] = ["Core"],
-        ["Consensus"] = ["Core"],
+        ["Consensus"] = ["Common"],
         ["Storage"] = ["Common", "Consensus"],
         ["Replication"] = ["Consensus", "Storage"],
         ["Engine"] = ["Common", "Consensus"],

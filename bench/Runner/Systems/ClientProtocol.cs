@@ -13,27 +13,27 @@ internal sealed class ClientProtocol(Lazy<Task<IKeyValueClient>> client, Transac
 
     private sealed class Caller(IKeyValueClient client, TransactionKeys? transactions) : IConnection
     {
-        public async ValueTask<Outcome> PutAsync(long key, ReadOnlyMemory<byte> value, CancellationToken cancellation)
+        public async ValueTask<Ending> PutAsync(long key, ReadOnlyMemory<byte> value, CancellationToken cancellation)
         {
             try
             {
                 if (transactions is not null)
                     return (await client.TransactAsync(Build(transactions, key, value), cancellation)).Succeeded
-                        ? Outcome.Success
-                        : Outcome.Failure;
+                        ? Ending.Success
+                        : Ending.Failure;
                 await client.SetBytesAsync(KeyName(key), value, cancellationToken: cancellation);
-                return Outcome.Success;
+                return Ending.Success;
             }
             catch (KeyValueException)
             {
-                return Outcome.Failure;
+                return Ending.Failure;
             }
         }
 
-        public async ValueTask<Outcome> GetAsync(long key, CancellationToken cancellation) =>
+        public async ValueTask<Ending> GetAsync(long key, CancellationToken cancellation) =>
             await client.TryGetAsync(KeyName(key), null, cancellation) is ReadResult.Found
-                ? Outcome.Success
-                : Outcome.Failure;
+                ? Ending.Success
+                : Ending.Failure;
 
         public void Dispose()
         {

@@ -32,6 +32,6 @@ internal sealed class RedisCluster(string name, Options options, int port, int r
     {
         using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(5));
         using var connection = await Protocol.ConnectAsync(Nodes[0], patience.Token);
-        return await connection.PutAsync(0, new byte[1], patience.Token) == Outcome.Success;
+        return await connection.PutAsync(0, new byte[1], patience.Token) == Ending.Success;
     }
 }

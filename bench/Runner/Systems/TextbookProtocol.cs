@@ -29,7 +29,7 @@ internal sealed class TextbookProtocol(IGrainFactory grains, Func<long, long[]>?
         /// </summary>
         private const int Writers = 64;
 
-        public async ValueTask<Outcome> PutAsync(long key, ReadOnlyMemory<byte> value, CancellationToken cancellation)
+        public async ValueTask<Ending> PutAsync(long key, ReadOnlyMemory<byte> value, CancellationToken cancellation)
         {
             var bytes = value.ToArray().AsImmutable();
             var keys = written is null ? null : Array.ConvertAll(written(key), KeyName);
@@ -41,7 +41,7 @@ internal sealed class TextbookProtocol(IGrainFactory grains, Func<long, long[]>?
                         ? grains.GetGrain<IKeyGrain>(KeyName(key)).SetAsync(bytes)
                         : grains.GetGrain<IWriterGrain>(Random.Shared.Next(Writers)).SetAllAsync(new(keys), bytes);
                     await call.WaitAsync(cancellation);
-                    return Outcome.Success;
+                    return Ending.Success;
                 }
                 catch (Exception e) when (IsTransient(e, cancellation))
                 {
@@ -50,14 +50,14 @@ internal sealed class TextbookProtocol(IGrainFactory grains, Func<long, long[]>?
             }
         }
 
-        public async ValueTask<Outcome> GetAsync(long key, CancellationToken cancellation)
+        public async ValueTask<Ending> GetAsync(long key, CancellationToken cancellation)
         {
             while (true)
             {
                 try
                 {
                     var value = await grains.GetGrain<IKeyGrain>(KeyName(key)).GetAsync();
-                    return value.Value is null ? Outcome.Absent : Outcome.Success;
+                    return value.Value is null ? Ending.Absent : Ending.Success;
                 }
                 catch (Exception e) when (IsTransient(e, cancellation))
                 {

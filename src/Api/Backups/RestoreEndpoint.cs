@@ -41,7 +41,7 @@ internal sealed class RestoreEndpoint(StoreEngine engine)
         return Answer(request, await engine.EndRestoreAsync(request.Caller, id, finished.Value, request.Aborted));
     }
 
-    private static Problem? Answer(ApiRequest request, Result<WriteResult> result) =>
+    private static Problem? Answer(ApiRequest request, Result<Outcome> result) =>
         ResultMap.Answer(request.Context, result, StatusCodes.Status204NoContent);
 
     private static UnfinishedRestore? Parse(ReadOnlySpan<byte> json)

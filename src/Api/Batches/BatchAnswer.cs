@@ -48,9 +48,9 @@ internal static class BatchAnswer
             case { Read: ReadResult.Unavailable(var reason) }:
                 WriteProblem(json, ResultMap.Unavailable(reason), key);
                 break;
-            case { Written: WriteResult.Committed committed }:
+            case { Written: Outcome.Committed committed }:
                 json.WriteNumber("status"u8, ResultMap.StatusOf(change!.Operation, committed));
-                ResultJson.Write(json, key, change.Operation, committed);
+                ResultJson.Write(json, key, change.Operation, committed.ToResult());
                 break;
             case { Written: null }:
                 WriteProblem(json, Problems.NotKept(), key);

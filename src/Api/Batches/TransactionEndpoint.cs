@@ -21,9 +21,9 @@ internal sealed class TransactionEndpoint(StoreEngine engine)
         if (ended.Refusal is { } refusal) return Problems.Of(refusal);
         var outcome = ended.Value;
         var items = outcome.Succeeded ? body.Value.Then : body.Value.Else;
-        if (outcome.Result is WriteResult.Unknown && idempotency.Value is { Age.Ticks: 0 })
+        if (outcome.Result is Outcome.Unknown && idempotency.Value is { Age.Ticks: 0 })
             IdempotencyHeaders.SayReceived(request.Context.Response, received.ToUnixTimeMilliseconds());
-        if (outcome.Result is not WriteResult.Committed) return ProblemOf(outcome, items);
+        if (outcome.Result is not Outcome.Committed) return ProblemOf(outcome, items);
         await SendAsync(request, outcome, items);
         return null;
     }
@@ -31,7 +31,7 @@ internal sealed class TransactionEndpoint(StoreEngine engine)
     private static Problem ProblemOf(TransactionOutcome outcome, BatchItem[] items)
     {
         if (outcome.RefusedAt is not { } at)
-            return outcome.Result is WriteResult.TooLong(var reason)
+            return outcome.Result is Outcome.TooLong(var reason)
                 ? Problems.TooLong("transaction") with { Detail = reason }
                 : ResultMap.ProblemOf(outcome.Result)!;
         var (key, change) = items[at].Operation;

@@ -43,15 +43,15 @@ internal sealed class PolicyEndpoint(StoreEngine engine)
         var ended = await engine.EndPolicyAsync(request.Caller, prefix.Value, request.Aborted);
         // A trailing '*' is tried as a wildcard only now, because a policy's prefix may end with a literal one.
         var keys = PrefixPattern.ToPrefix(prefix.Value);
-        if (ended.Value is WriteResult.ConditionFailed && keys != prefix.Value)
+        if (ended.Value is Outcome.ConditionFailed && keys != prefix.Value)
             ended = await engine.EndPolicyAsync(request.Caller, keys, request.Aborted);
-        return ended.Value is WriteResult.ConditionFailed
+        return ended.Value is Outcome.ConditionFailed
             ? Problems.NoSuchPolicy(prefix.Value)
             : Answer(request, ended);
     }
 
-    private static Problem? Answer(ApiRequest request, Result<WriteResult> result) =>
-        result.Value is WriteResult.Unknown(var reason) { IsForgotten: false }
+    private static Problem? Answer(ApiRequest request, Result<Outcome> result) =>
+        result.Value is Outcome.Unknown(var reason) { IsForgotten: false }
             ? ResultMap.UnknownOutcome($"The policy may have been changed: {reason.TrimEnd('.')}.")
             : ResultMap.Answer(request.Context, result, StatusCodes.Status204NoContent);
 

@@ -8,6 +8,9 @@ namespace OrleansKv.Api.Http;
 internal static class ResultMap
 {
     /// <returns>The error response; null if the change is committed.</returns>
+    public static Problem? ProblemOf(Outcome outcome) => ProblemOf(outcome.ToResult());
+
+    /// <inheritdoc cref="ProblemOf(Outcome)"/>
     public static Problem? ProblemOf(WriteResult result)
     {
         if (result is WriteResult.Committed) return null;
@@ -21,9 +24,9 @@ internal static class ResultMap
     }
 
     /// <summary>Answers a change whose success has no body, and which is harmless to repeat.</summary>
-    public static Problem? Answer(HttpContext context, Result<WriteResult> written, int status)
+    public static Problem? Answer(HttpContext context, Result<Outcome> written, int status)
     {
-        if (written.Value is WriteResult.Unknown(var reason) { IsForgotten: var isFinal })
+        if (written.Value is Outcome.Unknown(var reason) { IsForgotten: var isFinal })
             return isFinal ? Overtaken(reason) : UnknownOutcome(reason);
         var problem = written.Refusal is { } refusal ? Problems.Of(refusal) : ProblemOf(written.Value);
         if (problem is null) context.Response.StatusCode = status;
@@ -32,11 +35,11 @@ internal static class ResultMap
 
     /// <summary>Returns the error response for a change of one key; null if it committed.</summary>
     /// <param name="given">The condition as sent. If only the implied "key exists" fails, that is a 404.</param>
-    public static Problem? ProblemOf(WriteResult result, Key key, Change change, Condition given) =>
+    public static Problem? ProblemOf(Outcome result, Key key, Change change, Condition given) =>
         result switch
         {
-            WriteResult.ConditionFailed when change.Condition != given => Problems.NoSuchKey(key),
-            WriteResult.ConditionFailed { Revision: { } revision } when MismatchOf(given) is { } mismatch =>
+            Outcome.ConditionFailed when change.Condition != given => Problems.NoSuchKey(key),
+            Outcome.ConditionFailed { Revision: { } revision } when MismatchOf(given) is { } mismatch =>
                 ProblemOf(result)! with { Detail = $"{mismatch} (revision {revision}); nothing was changed." },
             _ => ProblemOf(result),
         };
@@ -54,7 +57,7 @@ internal static class ResultMap
     /// <summary>The error response for a take from a queue that may or may not have removed the entry.</summary>
     /// <param name="entry">Writes the entry into the response, since it may no longer exist anywhere else.</param>
     public static Problem MayBeTaken(Action<System.Text.Json.Utf8JsonWriter> entry) =>
-        ProblemOf(new WriteResult.Unknown(""))! with
+        ProblemOf(new Outcome.Unknown(""))! with
         {
             Detail = "The entry in this answer may have been deleted. If it was not, another worker will get it too.",
             Extension = entry,
@@ -62,15 +65,15 @@ internal static class ResultMap
 
     /// <summary>Reports the unknown outcome of a request that needs no idempotency key to be retried.</summary>
     public static Problem UnknownOutcome(string why) =>
-        ProblemOf(new WriteResult.Unknown(""))! with { Detail = $"{why} It is safe to send the request again." };
+        ProblemOf(new Outcome.Unknown(""))! with { Detail = $"{why} It is safe to send the request again." };
 
     /// <summary>Reports the unknown outcome of a command that must not be sent again unchecked.</summary>
-    private static Problem Overtaken(string why) => ProblemOf(OutcomeTable.Forgotten)! with
+    private static Problem Overtaken(string why) => ProblemOf(Outcome.Forgotten)! with
     {
         Detail = $"{why} Check the current state. To apply the command anyway, use a new Idempotency-Key.",
     };
 
-    public static int StatusOf(OperationInfo operation, WriteResult.Committed committed) =>
+    public static int StatusOf(OperationInfo operation, Outcome.Committed committed) =>
         operation.Returns == Returns.Nothing ? StatusCodes.Status204NoContent
         : committed.Created ? StatusCodes.Status201Created
         : StatusCodes.Status200OK;

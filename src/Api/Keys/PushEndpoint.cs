@@ -16,7 +16,7 @@ internal sealed class PushEndpoint(StoreEngine engine)
         if (parsed.Problem is { } problem) return problem;
         var pushed = await engine.Sequences.PushAsync(request.Caller, key.Value, parsed.Value.Change);
         if (pushed.Refusal is { } refusal) return Problems.Of(refusal);
-        if (pushed.Value is not WriteResult.Committed { Number: { } position })
+        if (pushed.Value is not Outcome.Committed { Number: { } position })
             return ResultMap.ProblemOf(pushed.Value);
         request.Context.Response.StatusCode = StatusCodes.Status201Created;
         var body = JsonBody.Rent();

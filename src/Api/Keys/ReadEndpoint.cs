@@ -56,7 +56,7 @@ internal sealed class ReadEndpoint(StoreEngine engine)
                 return Problems.Overloaded();
             case ReadResult.Found { Confirmed: true } found
                 when !Preconditions.IsWanted(context.Request.Headers.IfMatch, found.Revision):
-                return ResultMap.ProblemOf(new WriteResult.ConditionFailed(found.Revision));
+                return ResultMap.ProblemOf(new Outcome.ConditionFailed(found.Revision));
             case ReadResult.Found found:
                 await SendAsync(context, key, found.Dated(engine.Time), found.Confirmed && !isLocal, raw.Value);
                 return null;

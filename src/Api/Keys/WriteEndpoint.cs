@@ -39,9 +39,9 @@ internal sealed class WriteEndpoint(StoreEngine engine)
             : 0;
         var written = await engine.ChangeAsync(request.Caller, key, change, request.Aborted);
         if (written.Refusal is { } refusal) return Problems.Of(refusal);
-        if (written.Value is WriteResult.Unknown && received > 0)
+        if (written.Value is Outcome.Unknown && received > 0)
             IdempotencyHeaders.SayReceived(request.Context.Response, received);
-        if (written.Value is not WriteResult.Committed committed)
+        if (written.Value is not Outcome.Committed committed)
             return ResultMap.ProblemOf(written.Value, key, change, given);
         await SendAsync(request, key, operation, committed);
         return null;
@@ -58,7 +58,7 @@ internal sealed class WriteEndpoint(StoreEngine engine)
         if (floor.Problem is { } noFloor) return noFloor;
         if (await RequestBody.UnwantedAsync(context, Whole) is { } unwanted) return unwanted;
         var cleared = await engine.ClearAsync(request.Caller, floor.Value, request.Aborted);
-        if (cleared.Value is WriteResult.Unknown { IsForgotten: false } unknown)
+        if (cleared.Value is Outcome.Unknown { IsForgotten: false } unknown)
             return ResultMap.ProblemOf(unknown)! with { Detail = unknown.Reason + OutcomeTable.ClearAdvice };
         return ResultMap.Answer(context, cleared, StatusCodes.Status204NoContent);
     }
@@ -104,7 +104,7 @@ internal sealed class WriteEndpoint(StoreEngine engine)
     }
 
     private static ValueTask SendAsync(
-        ApiRequest request, Key key, OperationInfo operation, WriteResult.Committed committed)
+        ApiRequest request, Key key, OperationInfo operation, Outcome.Committed committed)
     {
         var response = request.Context.Response;
         response.StatusCode = ResultMap.StatusOf(operation, committed);
@@ -113,7 +113,7 @@ internal sealed class WriteEndpoint(StoreEngine engine)
         response.Headers.ETag = EntityTag.Of(committed.Revision);
         var body = JsonBody.Rent();
         body.Writer.WriteStartObject();
-        ResultJson.Write(body.Writer, key, operation, committed);
+        ResultJson.Write(body.Writer, key, operation, committed.ToResult());
         body.Writer.WriteEndObject();
         return body.SendAsync(request.Context);
     }

@@ -42,7 +42,7 @@ internal sealed class FolderEndpoint(StoreEngine engine)
         if (await RequestBody.UnwantedAsync(request.Context, Usage) is { } unwanted) return unwanted;
         var range = new KeyRange { Prefix = parsed.Value!.Prefix, From = parsed.Value.From, To = parsed.Value.To };
         var step = await engine.DeleteRangeAsync(request.Caller, range, cursor.Value, request.Aborted);
-        if (step.Refusal is Refusal.Unavailable(var why)) return ResultMap.ProblemOf(new WriteResult.NotApplied(why));
+        if (step.Refusal is Refusal.Unavailable(var why)) return ResultMap.ProblemOf(new Outcome.NotApplied(why));
         if (step.Refusal is { } refusal) return Problems.Of(refusal);
         if (step.Value.Failure is { } failure) return ResultMap.ProblemOf(failure);
         var body = JsonBody.Rent();

@@ -28,9 +28,9 @@ internal sealed class TakeEndpoint(StoreEngine engine)
                 // Not 404, which is the answer of an older node that does not know the path.
                 context.Response.StatusCode = StatusCodes.Status204NoContent;
                 return null;
-            case (WriteResult.Unknown, { } entry):
+            case (Outcome.Unknown, { } entry):
                 return ResultMap.MayBeTaken(json => ListEndpoint.Write(json, entry, withValue: true));
-            case (WriteResult.Committed, { } entry):
+            case (Outcome.Committed, { } entry):
                 var body = JsonBody.Rent();
                 body.Writer.WriteStartObject();
                 ListEndpoint.Write(body.Writer, entry, withValue: true);

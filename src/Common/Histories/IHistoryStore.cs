@@ -39,7 +39,7 @@ public interface IHistoryStore
     /// Called before each write that changes the policies, with the version that it replaces. A result ends the edit.
     /// </param>
     /// <returns>Committed, also if nothing had to be changed; TooLong, NotApplied or Unknown.</returns>
-    Task<WriteResult> EditPoliciesAsync(
+    Task<Outcome> EditPoliciesAsync(
         Func<PolicyTable, PolicyTable?> edit, CancellationToken cancellationToken,
-        Func<long, Task<WriteResult?>>? claim = null);
+        Func<long, Task<Outcome?>>? claim = null);
 }

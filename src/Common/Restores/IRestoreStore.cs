@@ -16,5 +16,5 @@ public interface IRestoreStore
     /// <summary>Changes the state.</summary>
     /// <param name="edit">Computes the new state. It is called again if another edit comes first.</param>
     /// <returns>Committed once every write that begins afterward, at any node, follows the new state.</returns>
-    Task<WriteResult> EditAsync(Func<RestoreState, RestoreState> edit, CancellationToken cancellationToken);
+    Task<Outcome> EditAsync(Func<RestoreState, RestoreState> edit, CancellationToken cancellationToken);
 }

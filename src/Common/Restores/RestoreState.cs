@@ -51,7 +51,7 @@ public sealed record RestoreState(
     /// Why a client cannot write a stored key now; null if it can. Running silos may still write their membership,
     /// which is never restored.
     /// </summary>
-    public WriteResult.NotApplied? RefusalOfWrite(Key stored) =>
+    public Outcome.NotApplied? RefusalOfWrite(Key stored) =>
         Unfinished.Count == 0 || stored.IsClusterMetadata || Applications.IsTransient(stored)
         || Blocking(Applications.NameOf(stored)) is not { } restore
             ? null

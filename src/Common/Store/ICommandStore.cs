@@ -12,5 +12,5 @@ public interface ICommandStore
     /// <summary>Writes a receipt, which expires by itself, if it still has the given revision.</summary>
     /// <param name="receipt">Null deletes it.</param>
     /// <param name="revision">Null: only if there is no receipt.</param>
-    Task<WriteResult> CompareAndSetAsync(OperationId command, Value? receipt, long? revision);
+    Task<Outcome> CompareAndSetAsync(OperationId command, Value? receipt, long? revision);
 }

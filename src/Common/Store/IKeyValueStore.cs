@@ -14,13 +14,13 @@ public interface IKeyValueStore
     ValueTask<ReadResult> GetAsync(Key key, Consistency consistency, CancellationToken cancellationToken);
 
     /// <summary>Applies one change. Committed means that it is synced to the disks of a majority.</summary>
-    ValueTask<WriteResult> ChangeAsync(Key key, Change change, CancellationToken cancellationToken);
+    ValueTask<Outcome> ChangeAsync(Key key, Change change, CancellationToken cancellationToken);
 
     /// <summary>Deletes everything, atomically, in constant time.</summary>
     /// <param name="revisionFloor">
     /// A number that all later revisions will exceed, at most <see cref="Limits.RevisionFloor"/>; 0 sets no such bound.
     /// </param>
-    ValueTask<WriteResult> ClearAsync(long revisionFloor, CancellationToken cancellationToken);
+    ValueTask<Outcome> ClearAsync(long revisionFloor, CancellationToken cancellationToken);
 
     /// <summary>
     /// Lists one page of keys in byte order, each read linearizably. The query's mode may ask for a count or the next

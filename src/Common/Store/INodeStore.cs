@@ -12,7 +12,7 @@ public interface INodeStore : IKeyValueStore
     /// The time by this node's clock after which the change is no longer proposed, or none. The operation timeout
     /// applies in any case.
     /// </param>
-    ValueTask<WriteResult> ChangeAsync(Key key, Change change, UnixTime deadline, CancellationToken cancellationToken);
+    ValueTask<Outcome> ChangeAsync(Key key, Change change, UnixTime deadline, CancellationToken cancellationToken);
 
     /// <summary>
     /// Records all retried changes of a batch in the retry log with one write, instead of one each (rule R104). This is
@@ -40,18 +40,18 @@ public interface INodeStore : IKeyValueStore
     /// Committed without a value if the plan's last decision took effect. Committed with the stored result as its value
     /// if an earlier attempt took effect. TooLong if a limit is exceeded; otherwise the same failures as a change.
     /// </returns>
-    ValueTask<WriteResult> TransactAsync(TransactionPlan plan, UnixTime deadline, CancellationToken cancellationToken);
+    ValueTask<Outcome> TransactAsync(TransactionPlan plan, UnixTime deadline, CancellationToken cancellationToken);
 
     /// <summary>
     /// Reads the current clear epoch, to be passed to <see cref="ClearEpochAsync"/>, and returns it as the result's
     /// revision. Changes nothing.
     /// </summary>
-    Task<WriteResult> BeginClearAsync(CancellationToken cancellationToken);
+    Task<Outcome> BeginClearAsync(CancellationToken cancellationToken);
 
     /// <summary>
     /// Deletes the keys written up to the end of a clear epoch. Safe to retry at any node: later writes survive.
     /// </summary>
-    ValueTask<WriteResult> ClearEpochAsync(long epoch, CancellationToken cancellationToken);
+    ValueTask<Outcome> ClearEpochAsync(long epoch, CancellationToken cancellationToken);
 
     /// <summary>
     /// Returns an upper bound for all revisions issued before the call, including those of deleted keys, cleared keys

@@ -17,6 +17,6 @@ public interface ISystemStore
 
     /// <summary>Writes a system key if it still has the given revision.</summary>
     /// <param name="revision">Null: only if the key does not exist.</param>
-    Task<WriteResult> CompareAndSetAsync(
+    Task<Outcome> CompareAndSetAsync(
         string name, Value value, long? revision, CancellationToken cancellationToken);
 }

@@ -14,8 +14,11 @@ public sealed record TransactionPlan(
     IReadOnlyList<Key> Keys, IReadOnlySet<int> MayWrite,
     Func<IReadOnlyList<KeyState>, UnixTime, ValueTask<TransactionDecision>> Decide)
 {
-    public static readonly WriteResult TooMuchWritten = new WriteResult.TooLong(
-        "A transaction may write at most 4 MiB of values: split it. Nothing was changed.");
+    public static readonly Outcome TooMuchWritten =
+        new Outcome.TooLong("A transaction may write at most 4 MiB of values: split it. Nothing was changed.")
+        {
+            Cause = Cause.TooMuchWritten,
+        };
 
     /// <summary>
     /// A placeholder change that carries only the transaction's id and, for a client's request, its fingerprint and the
@@ -155,5 +158,5 @@ public readonly record struct KeyUpdate(int Index, Value? Value, UnixTime Expiry
     public Value? Receipt { get; init; }
 
     /// <summary>The number or value that this key stores for retries, in the form of a single-key change.</summary>
-    public WriteResult.Committed? Result { get; init; }
+    public Outcome.Committed? Result { get; init; }
 }

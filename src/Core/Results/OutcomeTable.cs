@@ -3,16 +3,11 @@ using static OrleansKv.WriteResult;
 namespace OrleansKv;
 
 /// <summary>
-/// Maps each way in which a change can fail to its representation in peer messages, grain messages, HTTP, exceptions
-/// and metrics. The numbers and problem types are released: never change them.
+/// Maps each way in which a change can fail to its representation in grain messages, HTTP, exceptions and metrics.
+/// The numbers and problem types are released: never change them.
 /// </summary>
 internal static class OutcomeTable
 {
-    /// <summary>The result of a change or a transaction that waited for a lock until its deadline.</summary>
-    /// <remarks>Peers send this cause only as text, so the text must not change.</remarks>
-    public static readonly NotApplied LockedTooLong =
-        new("Transactions kept the key locked for too long.") { Cause = Cause.LockedTooLong };
-
     /// <summary>The advice that a node appends to the message of an unknown outcome.</summary>
     public const string RetryAdvice =
         " To find out, retry it with the same Idempotency-Key, or read the key with consistency=settled.";
@@ -21,14 +16,8 @@ internal static class OutcomeTable
     public const string ClearAdvice =
         " The clear takes effect within seconds once a majority is up, or never. Send it again to be certain.";
 
-    /// <summary>
-    /// The unknown outcome that a retry gets if the key no longer remembers whether an earlier attempt was applied.
-    /// </summary>
-    public static readonly Unknown Forgotten =
-        new("An earlier attempt may have been applied; the entry no longer has its id.") { IsForgotten = true };
-
     private static readonly OutcomeInfo OfFailedCondition = new(
-        Wire: 2, Grain: 1, Status: 412, "condition-failed", Carries.Revision,
+        Grain: 1, Status: 412, "condition-failed", Carries.Revision,
         "The condition is not met",
         o => o.Revision is { } r ? $"The key is at revision {r}; nothing was changed." : "The key has no value.",
         o => new ConditionFailed(o.Revision),
@@ -37,7 +26,7 @@ internal static class OutcomeTable
     private const string PlainDigits = "without quotes, spaces, line breaks or leading zeros";
 
     private static readonly OutcomeInfo OfNotANumber = new(
-        Wire: 9, Grain: 5, Status: 409, "not-a-number", Carries.Revision,
+        Grain: 5, Status: 409, "not-a-number", Carries.Revision,
         "The value is not an integer",
         _ => $"Only a 64-bit integer in decimal digits can be incremented, {PlainDigits}; nothing was changed.",
         o => new NotANumber(o.Revision ?? 0),
@@ -45,28 +34,28 @@ internal static class OutcomeTable
             $"The value of {key} is not a 64-bit integer. It must be written {PlainDigits}."));
 
     private static readonly OutcomeInfo OfOverflow = new(
-        Wire: 10, Grain: 6, Status: 409, "overflow", Carries.Revision,
+        Grain: 6, Status: 409, "overflow", Carries.Revision,
         "The sum is too large",
         _ => "The sum does not fit in 64 bits; nothing was changed.",
         o => new Overflow(o.Revision),
         (_, key) => new IncrementRefusedException($"The sum for {key} does not fit in 64 bits."));
 
     private static readonly OutcomeInfo OfWrongType = new(
-        Wire: 14, Grain: 8, Status: 409, "wrong-type", Carries.Reason,
+        Grain: 8, Status: 409, "wrong-type", Carries.Reason,
         "The operation does not apply to a value of this type",
         o => o.Reason,
         o => new WrongType(o.Reason),
         Refusal);
 
     private static readonly OutcomeInfo OfTooLong = new(
-        Wire: 15, Grain: 9, Status: 409, "result-too-long", Carries.Reason,
+        Grain: 9, Status: 409, "result-too-long", Carries.Reason,
         "The value would become too long",
         o => o.Reason,
         o => new TooLong(o.Reason),
         Refusal);
 
     private static readonly OutcomeInfo OfMismatch = new(
-        Wire: 3, Grain: 2, Status: 422, "idempotency-mismatch", Carries.Nothing,
+        Grain: 2, Status: 422, "idempotency-mismatch", Carries.Nothing,
         "The Idempotency-Key was used before",
         _ => "An earlier, different request for this key had the same Idempotency-Key; nothing was changed. "
             + "Use a new Idempotency-Key for each distinct change.",
@@ -74,7 +63,7 @@ internal static class OutcomeTable
         (_, key) => new IdempotencyMismatchException(key));
 
     private static readonly OutcomeInfo OfNotApplied = new(
-        Wire: 4, Grain: 3, Status: 503, "not-applied", Carries.Reason,
+        Grain: 3, Status: 503, "not-applied", Carries.Reason,
         "The change was not applied",
         o => o.Reason,
         o => new NotApplied(o.Reason),
@@ -82,7 +71,7 @@ internal static class OutcomeTable
         Metric: "not_applied");
 
     private static readonly OutcomeInfo OfFullDisks = new(
-        Wire: 12, Grain: 7, Status: 507, "insufficient-storage", Carries.Reason,
+        Grain: 7, Status: 507, "insufficient-storage", Carries.Reason,
         "The disks are full",
         o => o.Reason,
         o => new InsufficientStorage(o.Reason),
@@ -90,7 +79,7 @@ internal static class OutcomeTable
         Metric: "not_applied");
 
     private static readonly OutcomeInfo OfUnknown = new(
-        Wire: 5, Grain: 4, Status: 504, "outcome-unknown", Carries.Reason,
+        Grain: 4, Status: 504, "outcome-unknown", Carries.Reason,
         "The change may or may not have taken effect",
         o => o.Reason + RetryAdvice,
         o => new Unknown(o.Reason),
@@ -102,7 +91,7 @@ internal static class OutcomeTable
     /// 504. Grain messages give it the number of any unknown outcome, plus a flag.
     /// </summary>
     private static readonly OutcomeInfo OfForgotten = new(
-        Wire: 17, Grain: 4, Status: 500, "outcome-forgotten", Carries.Reason,
+        Grain: 4, Status: 500, "outcome-forgotten", Carries.Reason,
         "The change may have taken effect, and a retry would not be recognized",
         _ => "The key no longer records whether the change was applied: it had many changes meanwhile, or the store was"
             + " cleared. Read the key with consistency=settled to find out; do not retry the change.",
@@ -131,15 +120,6 @@ internal static class OutcomeTable
         Unknown m => new(m.IsForgotten ? OfForgotten : OfUnknown, null, m.Reason),
         _ => throw new InvalidOperationException($"{result} is not in the table of outcomes."),
     };
-
-    /// <returns>Null if this program does not know the number.</returns>
-    public static OutcomeInfo? FromWire(byte number)
-    {
-        foreach (var row in Rows)
-            if (row.Wire == number)
-                return row;
-        return null;
-    }
 
     /// <summary>
     /// Finds the outcome for a number in a grain message. An unrecognized number counts as an unknown outcome.
@@ -176,12 +156,11 @@ internal static class OutcomeTable
 /// One way in which a change can fail, with its representation in each protocol: a row of the
 /// <see cref="OutcomeTable"/>.
 /// </summary>
-/// <param name="Wire">Its number between peers.</param>
 /// <param name="Grain">Its number in the messages of grains: a WriteKind.</param>
 /// <param name="Type">Its problem type over HTTP, without the common prefix.</param>
 /// <param name="Exception">Takes the key, for the message.</param>
 internal sealed record OutcomeInfo(
-    byte Wire, int Grain, int Status, string Type, Carries Carries, string Title,
+    int Grain, int Status, string Type, Carries Carries, string Title,
     Func<Failure, string> Detail, Func<Failure, WriteResult> Result,
     Func<Failure, string, KeyValueException> Exception, string Metric = "refused")
 {

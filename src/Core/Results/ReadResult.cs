@@ -5,7 +5,7 @@ public abstract record ReadResult
 {
     /// <summary>The result of a get for whose value the node has no memory at present.</summary>
     internal static readonly ReadResult Overloaded =
-        new Unavailable("Too many large values are being read: read fewer at a time.");
+        new Unavailable("Too many large values are being read: read fewer at a time.") { IsOverloaded = true };
 
     private ReadResult()
     {
@@ -49,5 +49,9 @@ public abstract record ReadResult
     public sealed record Absent : ReadResult;
 
     /// <summary>No majority answered in time.</summary>
-    public sealed record Unavailable(string Reason) : ReadResult;
+    public sealed record Unavailable(string Reason) : ReadResult
+    {
+        /// <summary>Whether the node is short of memory, so that its client should slow down.</summary>
+        internal bool IsOverloaded { get; init; }
+    }
 }

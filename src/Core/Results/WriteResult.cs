@@ -24,14 +24,7 @@ public abstract record WriteResult
 
     /// <summary>The condition failed; nothing was changed.</summary>
     /// <param name="Revision">The current revision; null when the key has no value.</param>
-    public sealed record ConditionFailed(long? Revision) : WriteResult
-    {
-        /// <summary>
-        /// Whether the change met a value past its expiry. The node then expires the value and evaluates the change
-        /// again (rules R19 and R25).
-        /// </summary>
-        internal bool IsOverdue { get; init; }
-    }
+    public sealed record ConditionFailed(long? Revision) : WriteResult;
 
     /// <summary>An increment found a value that is not a 64-bit integer; nothing was changed.</summary>
     public sealed record NotANumber(long Revision) : WriteResult;
@@ -50,16 +43,7 @@ public abstract record WriteResult
     public sealed record IdempotencyMismatch : WriteResult;
 
     /// <summary>Definitely not applied, and will not be applied later. Safe to retry.</summary>
-    public sealed record NotApplied(string Reason) : WriteResult
-    {
-        /// <summary>
-        /// Set if a forwarded change was stopped by the ballot or epoch limit of its fence. The sender may then
-        /// forward it again (rule R68).
-        /// </summary>
-        internal FenceReport? Fenced { get; init; }
-
-        internal Cause Cause { get; init; }
-    }
+    public sealed record NotApplied(string Reason) : WriteResult;
 
     /// <summary>
     /// Definitely not applied: too few replicas have room on their disks for another value. Deleting keys, or freeing
@@ -84,39 +68,5 @@ public abstract record WriteResult
         /// later either.
         /// </summary>
         internal bool RetryFailedCondition { get; init; }
-
-        /// <summary>Whether this node forwarded the operation to the key's owner, and got no response.</summary>
-        internal bool IsOwnerSilent { get; init; }
     }
-}
-
-/// <summary>Why a change was not applied, for the cases that a node acts on. The wire has no field for it.</summary>
-internal enum Cause
-{
-    Other,
-
-    /// <summary>The key is locked: the change stays in the queue of its proposer (rule R95).</summary>
-    Locked,
-
-    /// <summary>The change or transaction waited for a lock until its deadline.</summary>
-    LockedTooLong,
-
-    /// <summary>The transaction lost to other transactions until its deadline.</summary>
-    Contended,
-
-    /// <summary>
-    /// The node's copy of the retry log is too old to tell whether the change was already retried (rule R105).
-    /// </summary>
-    RetryLogIsBehind,
-
-    /// <summary>The change is a retry, and the retry log has no room to record it (rule R104).</summary>
-    RetryLogIsFull,
-
-    /// <summary>
-    /// This node does not own the key and has met contention, so it must forward the change to the owner (rule R110).
-    /// </summary>
-    AskOwner,
-
-    /// <summary>The node has more work than it can finish in time, so its client should slow down.</summary>
-    Overloaded,
 }

@@ -15,14 +15,14 @@ namespace OrleansKv.Engine;
 public sealed class CommandReceipt(ICommandStore store, OperationId id)
 {
     /// <summary>The result of an attempt that stops because it cannot tell whether another one was answered.</summary>
-    public static readonly WriteResult Unreadable =
-        new WriteResult.NotApplied("No majority of the replicas answered in time.");
+    public static readonly Outcome Unreadable =
+        new Outcome.NotApplied("No majority of the replicas answered in time.");
 
     private const string OfVersion = "application/x-version";
 
-    private static readonly WriteResult Overtaken = new WriteResult.Unknown(
+    private static readonly Outcome Overtaken = new Outcome.Unknown(
         "An earlier attempt may have been applied, and other changes have followed it.")
-    { IsForgotten = true };
+    { Cause = Cause.Forgotten };
 
     private ReadResult.Found? _stored;
 
@@ -52,7 +52,7 @@ public sealed class CommandReceipt(ICommandStore store, OperationId id)
     /// compare-and-set. A second call says that this attempt's last compare-and-set has failed.
     /// </summary>
     /// <returns>Null if the attempt may write; otherwise its result.</returns>
-    public async Task<WriteResult?> ClaimAsync(long version)
+    public async Task<Outcome?> ClaimAsync(long version)
     {
         while (await RefreshAsync())
         {
@@ -66,13 +66,13 @@ public sealed class CommandReceipt(ICommandStore store, OperationId id)
             to.Number(version);
             var claim = new Value(to.WrittenMemory, OfVersion);
             var written = await store.CompareAndSetAsync(id, claim, _stored?.Revision);
-            if (written is WriteResult.ConditionFailed) continue;
-            if (written is not WriteResult.Committed { Revision: var revision }) break;
+            if (written is Outcome.ConditionFailed) continue;
+            if (written is not Outcome.Committed { Revision: var revision }) break;
             _stored = new(claim, revision, null);
             if (isAlone) _ownRevision = revision;
             return null;
         }
-        return new WriteResult.NotApplied("The receipt of the command could not be stored in time.");
+        return new Outcome.NotApplied("The receipt of the command could not be stored in time.");
     }
 
     /// <summary>Withdraws the claim of an attempt that has changed nothing, unless another one has joined it.</summary>
@@ -86,8 +86,8 @@ public sealed class CommandReceipt(ICommandStore store, OperationId id)
         while (Answer is null)
         {
             var written = await store.CompareAndSetAsync(id, answer, _stored?.Revision);
-            if (written is WriteResult.Committed { Revision: var revision }) _stored = new(answer, revision, null);
-            else if (written is not WriteResult.ConditionFailed || !await RefreshAsync()) return false;
+            if (written is Outcome.Committed { Revision: var revision }) _stored = new(answer, revision, null);
+            else if (written is not Outcome.ConditionFailed || !await RefreshAsync()) return false;
         }
         return true;
     }

@@ -22,18 +22,18 @@ internal sealed class KeyStates(IReadOnlyList<KeyState> found, UnixTime now)
     ];
 
     /// <summary>Applies a change to the working state, by the same rules as outside a transaction.</summary>
-    public WriteResult Apply(int index, Change change)
+    public Outcome Apply(int index, Change change)
     {
         var before = _current[index];
         var entry = new Entry(0, before.Revision, before.Value, before.Expiry.Milliseconds, 0, []);
         // Report the revision that was read. The whole transaction fails, so any revision that its earlier steps gave
         // this key will never exist.
         if (!change.Condition.Holds(entry))
-            return new WriteResult.ConditionFailed(found[index].Value is null ? null : found[index].Revision);
+            return new Outcome.ConditionFailed(found[index].Value is null ? null : found[index].Revision);
         var update = ChangeRules.Apply(change.ExpiringFrom(now), entry);
         if (update.Refusal is { } refusal) return refusal;
         var revision = found[index].Revision + 1;
         _current[index] = before with { Value = update.Value, Revision = revision, Expiry = update.Expiry };
-        return new WriteResult.Committed(revision, entry.IsTombstone, update.Number) { Value = update.Returned };
+        return new Outcome.Committed(revision, entry.IsTombstone, update.Number) { Value = update.Returned };
     }
 }

@@ -2,7 +2,7 @@ namespace OrleansKv.Engine;
 
 /// <summary>
 /// The reason why the engine did not carry out a call; nothing was changed. Each client interface maps refusals to its
-/// own errors in one place. A change that did reach the store ends with a <see cref="WriteResult"/> instead.
+/// own errors in one place. A change that did reach the store ends with a <see cref="Outcome"/> instead.
 /// </summary>
 /// <param name="Message">A human-readable explanation that suits every client interface.</param>
 public abstract record Refusal(string Message)

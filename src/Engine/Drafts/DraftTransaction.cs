@@ -22,12 +22,12 @@ public static class DraftTransaction
     /// Committed if the reads and edits of the last callback took effect atomically, even if there was nothing to
     /// store. TooLong if the transaction reads or writes too much.
     /// </returns>
-    public static async ValueTask<Result<WriteResult>> EditTogetherAsync(
+    public static async ValueTask<Result<Outcome>> EditTogetherAsync(
         this StoreEngine engine, Caller caller, IReadOnlyList<Key> keys, IReadOnlySet<int> mayWrite,
         Func<IReadOnlyList<KeyDraft>, IReadOnlyList<KeyVersion>, ValueTask<bool>> apply,
         Sharing sharing = Sharing.Usual, bool limitsItsAnswer = false)
     {
-        Result<WriteResult>? failure = null;
+        Result<Outcome>? failure = null;
         using var memory = new DraftMemory(engine);
         var plan = new TransactionPlan(keys, mayWrite, DecideAsync)
         {
@@ -37,7 +37,7 @@ public static class DraftTransaction
         while (true)
         {
             var ended = await engine.TransactAsync(caller, plan, CancellationToken.None);
-            if (ended.Value is not WriteResult.Committed) return ended;
+            if (ended.Value is not Outcome.Committed) return ended;
             if (!memory.IsRefused || !await memory.WaitForMoreAsync()) return failure ?? ended;
         }
 
@@ -71,7 +71,7 @@ public static class DraftTransaction
             }
         }
 
-        Result<WriteResult>? Store(KeyDraft[] drafts, KeyStates states)
+        Result<Outcome>? Store(KeyDraft[] drafts, KeyStates states)
         {
             var bytes = 0L;
             foreach (var (i, draft) in drafts.Index())

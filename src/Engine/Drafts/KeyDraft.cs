@@ -146,21 +146,21 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
 
     /// <summary>Adds to the key's integer value.</summary>
     /// <returns>The result that the store would return for the same change, but without a revision.</returns>
-    public WriteResult Increment(long by) => Compute(OperationTable.Increment.NewChange(by: by), String);
+    public Outcome Increment(long by) => Compute(OperationTable.Increment.NewChange(by: by), String);
 
     /// <summary>Appends to the key's string value.</summary>
     /// <inheritdoc cref="Increment" path="/returns"/>
-    public WriteResult Append(Value end)
+    public Outcome Append(Value end)
     {
         var limit = engine.MaxValueBytes(caller);
         if (!caller.Rules.IgnoresMediaTypes) return Compute(AppendOf(end), String);
         // Appending in place keeps the array exclusive, for the next overwrite.
         if (_exclusive is not null && Bytes.Length + end.Bytes.Length <= limit)
-            return new WriteResult.Committed(0, false, Overwrite(Bytes.Length, end.Bytes.Span));
+            return new Outcome.Committed(0, false, Overwrite(Bytes.Length, end.Bytes.Span));
         var type = StringType;
         var result = Compute(
             AppendOf(new(end.Bytes, Value.Binary)), Is(ValueKind.String) ? new(_value!.Bytes, Value.Binary) : null);
-        if (result is WriteResult.Committed) _formerType = type;
+        if (result is Outcome.Committed) _formerType = type;
         return result;
 
         Change AppendOf(Value value) => OperationTable.Append.NewChange(value: value).LimitedTo(limit);
@@ -239,12 +239,12 @@ public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found
     internal void Discard() => (Kind, _value, _collection, _exclusive) = (ValueKind.None, null, null, null);
 
     /// <summary>Applies a change to this working copy, by the same rules as the store would.</summary>
-    private WriteResult Compute(Change change, Value? current)
+    private Outcome Compute(Change change, Value? current)
     {
         var update = ChangeRules.Apply(change, Entry.Unwritten(0, 0) with { Value = current });
         if (update.Refusal is { } refusal) return refusal;
         Replace(ValueKind.String, update.Value, null);
-        return new WriteResult.Committed(0, current is null, update.Number);
+        return new Outcome.Committed(0, current is null, update.Number);
     }
 
     /// <summary>Returns the value for use outside this copy. Later edits leave it unchanged.</summary>

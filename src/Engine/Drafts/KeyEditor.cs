@@ -24,13 +24,13 @@ public sealed class KeyEditor(StoreEngine engine)
 
     private static readonly HashSet<int> OnlyKey = [0];
 
-    private static readonly WriteResult Unaltered = new WriteResult.Committed(0, false);
+    private static readonly Outcome Unaltered = new Outcome.Committed(0, false);
 
-    private static readonly WriteResult Starved =
-        new WriteResult.NotApplied("Too many concurrent changes of this key.");
+    private static readonly Outcome Starved =
+        new Outcome.NotApplied("Too many concurrent changes of this key.");
 
-    private static readonly WriteResult GroupedWithUnknown =
-        new WriteResult.NotApplied("This command was batched with a write to the same key whose outcome is unknown.");
+    private static readonly Outcome GroupedWithUnknown =
+        new Outcome.NotApplied("This command was batched with a write to the same key whose outcome is unknown.");
 
     /// <summary>The waiting edits, by the stored key.</summary>
     private readonly Lanes<Key, Edit> _lanes = new((edits, _) => edits.Count < EngineLimits.EditsTogether);
@@ -47,7 +47,7 @@ public sealed class KeyEditor(StoreEngine engine)
     /// <returns>
     /// Committed if the read and edits of the last callback took effect atomically, even if there was nothing to store.
     /// </returns>
-    public ValueTask<Result<WriteResult>> EditAsync(
+    public ValueTask<Result<Outcome>> EditAsync(
         Caller caller, Key key, Action<KeyDraft> apply, bool mayWrite = true, bool isSlow = false)
     {
         if (!mayWrite) return CompareAndSetAsync(engine, caller, key, apply);
@@ -60,7 +60,7 @@ public sealed class KeyEditor(StoreEngine engine)
         return new(edit.Task);
     }
 
-    private static async ValueTask<Result<WriteResult>> CompareAndSetAsync(
+    private static async ValueTask<Result<Outcome>> CompareAndSetAsync(
         StoreEngine engine, Caller caller, Key key, Action<KeyDraft> apply)
     {
         using var memory = new DraftMemory(engine);
@@ -68,7 +68,7 @@ public sealed class KeyEditor(StoreEngine engine)
         {
             var read = await engine.GetAsync(caller, key, Consistency.Linearizable, CancellationToken.None);
             if (read.Refusal is { } noRead) return noRead;
-            if (read.Value is ReadResult.Unavailable(var reason)) return new WriteResult.NotApplied(reason);
+            if (read.Value is ReadResult.Unavailable(var reason)) return new Outcome.NotApplied(reason);
             var change = ChangeOf(new(engine, caller, read.Value as ReadResult.Found) { Memory = memory }, apply);
             if (change.Refusal is null && change.Value is null) return Unaltered;
             if (change.Refusal is null) return await engine.ChangeAsync(caller, key, change.Value!, default);
@@ -127,21 +127,21 @@ public sealed class KeyEditor(StoreEngine engine)
                 }
                 var locks = hasLost && mayLock;
                 var ended = await (locks ? LockAsync(caller) : CompareAndSetAsync(engine, caller, key, Apply));
-                if (ended.Value is WriteResult.ConditionFailed)
+                if (ended.Value is Outcome.ConditionFailed)
                 {
                     if (!hasLost) edits.AddRange(takeWaiting());
                     hasLost = true;
                 }
                 // Fall back to compare-and-set: a full disk accepts a delete but no lock, and a transaction has size
                 // limits of its own.
-                else if (locks && ended.Value is WriteResult.InsufficientStorage or WriteResult.TooLong)
+                else if (locks && ended.Value is Outcome.InsufficientStorage or Outcome.TooLong)
                     mayLock = false;
                 // Retry the edits one by one, so that only those that exceed the size limit fail.
                 else if (ended.Refusal is Refusal.CollectionTooLong && _attempt.Count > 1) together = 1;
                 else
                     foreach (var edit in _attempt)
                         edit.SetResult(
-                            ended.Value is WriteResult.Unknown && !edit.HasAltered ? GroupedWithUnknown : ended);
+                            ended.Value is Outcome.Unknown && !edit.HasAltered ? GroupedWithUnknown : ended);
             }
         }
 
@@ -162,7 +162,7 @@ public sealed class KeyEditor(StoreEngine engine)
                 while (edits.TryDequeue(out var edit)) await single.RunAsync([edit]);
             }));
 
-        private ValueTask<Result<WriteResult>> LockAsync(Caller caller) =>
+        private ValueTask<Result<Outcome>> LockAsync(Caller caller) =>
             engine.EditTogetherAsync(caller, [key], OnlyKey, (drafts, _) =>
             {
                 Apply(drafts[0]);
@@ -180,7 +180,7 @@ public sealed class KeyEditor(StoreEngine engine)
     }
 
     private sealed class Edit(Caller caller, Action<KeyDraft> apply, long since)
-        : TaskCompletionSource<Result<WriteResult>>(TaskCreationOptions.RunContinuationsAsynchronously), IWaiter
+        : TaskCompletionSource<Result<Outcome>>(TaskCreationOptions.RunContinuationsAsynchronously), IWaiter
     {
         public Caller Caller => caller;
 

@@ -33,14 +33,14 @@ public readonly struct AdmittedCalls(StoreEngine engine, Caller caller)
         return Counted(Fits(room!, page.Value.Keys.Sum(listed => BytesOf(listed.Entry.Value))) ? page : Overloaded);
     }
 
-    public async ValueTask<Result<WriteResult>> ChangeAsync(Key key, Change change, CancellationToken cancellation)
+    public async ValueTask<Result<Outcome>> ChangeAsync(Key key, Change change, CancellationToken cancellation)
     {
         var isUrgent = UrgentKeys.IsUrgent(key.Text, creates: change.Condition.Kind == ConditionKind.Absent);
         using var room = TryEnter(BytesOf(change.Value), isUrgent);
         return Counted(room is null ? Overloaded : await engine.ChangeAsync(In(room), key, change, cancellation));
     }
 
-    public async ValueTask<Result<WriteResult>> PushAsync(Key prefix, Change put)
+    public async ValueTask<Result<Outcome>> PushAsync(Key prefix, Change put)
     {
         using var room = TryEnter(BytesOf(put.Value));
         return Counted(room is null ? Overloaded : await engine.Sequences.PushAsync(In(room), prefix, put));

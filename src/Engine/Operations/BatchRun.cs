@@ -84,7 +84,7 @@ public sealed class BatchRun(StoreEngine engine, Caller caller, Func<Value, long
     {
         if (change.Operation.Returns == Returns.Value && IsFull) return new(new Refusal.AnswerTooLong());
         var written = await engine.ChangeAsync(caller, key, change, cancellation);
-        if (written.Value is WriteResult.Committed { Value: { } value })
+        if (written.Value is Outcome.Committed { Value: { } value })
         {
             Interlocked.Add(ref _answerBytes, value.Bytes.Length);
             caller.Reservation?.Take(bytesOf(value));
@@ -98,4 +98,4 @@ public sealed class BatchRun(StoreEngine engine, Caller caller, Func<Value, long
 public readonly record struct KeyOperation(Key Key, Change? Change);
 
 /// <summary>The result of one operation: a refusal, a read result or a write result.</summary>
-public readonly record struct OperationResult(Refusal? Refusal, ReadResult? Read = null, WriteResult? Written = null);
+public readonly record struct OperationResult(Refusal? Refusal, ReadResult? Read = null, Outcome? Written = null);

@@ -81,18 +81,20 @@ public static class Folders
 
             // A key that has changed since the listing must be deleted too, unless another attempt has been answered.
             int[] changed =
-                [.. Enumerable.Range(0, keys.Length).Where(i => results[i] is WriteResult.ConditionFailed(> 0))];
-            if (changed is []) return results;
-            var again = await DeleteAsync([.. changed.Select(i => keys[i])], atListed: false, cancellation);
-            foreach (var (i, result) in changed.Zip(again)) results[i] = result;
-            return results;
+                [.. Enumerable.Range(0, keys.Length).Where(i => results[i] is Outcome.ConditionFailed(> 0))];
+            if (changed is not [])
+            {
+                var again = await DeleteAsync([.. changed.Select(i => keys[i])], atListed: false, cancellation);
+                foreach (var (i, result) in changed.Zip(again)) results[i] = result;
+            }
+            return Array.ConvertAll(results, result => result.ToResult());
         }
 
         /// <summary>
         /// Deletes keys, unless another attempt of the command has been answered (rule R183). Its client may then have
         /// written them again. If it does so after this check, the keys no longer have their listed revisions.
         /// </summary>
-        private async Task<WriteResult[]> DeleteAsync(string[] keys, bool atListed, CancellationToken cancellation)
+        private async Task<Outcome[]> DeleteAsync(string[] keys, bool atListed, CancellationToken cancellation)
         {
             if (caller.Command is { } command && (!await command.RefreshAsync() || command.Answer is not null))
                 return Array.ConvertAll(keys, _ => CommandReceipt.Unreadable);
@@ -103,7 +105,7 @@ public static class Folders
             ];
             var run = new BatchRun(engine, caller, _ => 0) { Within = DeleteTime };
             var results = await run.RunAsync(deletes, cancellation);
-            return [.. results.Select(one => one.Written ?? new WriteResult.NotApplied(one.Refusal!.Message))];
+            return [.. results.Select(one => one.Written ?? new Outcome.NotApplied(one.Refusal!.Message))];
         }
 
         private async Task<(FolderEntry[] Keys, string? Next)> MeasureAsync(

@@ -27,7 +27,7 @@ public static class HistoryPolicies
     /// Committed once the policy covers every change that begins afterward. NotApplied if, among other reasons, a node
     /// still runs version 0.5.
     /// </returns>
-    public static async ValueTask<Result<WriteResult>> SetPolicyAsync(
+    public static async ValueTask<Result<Outcome>> SetPolicyAsync(
         this StoreEngine engine, Caller caller, HistoryPolicy policy, CancellationToken cancellation)
     {
         if (RefusalOf(caller, policy.Prefix) is { } refusal) return refusal;
@@ -39,7 +39,7 @@ public static class HistoryPolicies
         var stored = policy with { Application = caller.Application };
         var result = await store.EditPoliciesAsync(
             table => table.With(stored with { Since = engine.Time.GetUtcNow() }), cancellation, ClaimOf(caller));
-        return result is WriteResult.TooLong(var reason) ? new Refusal.Invalid(reason) : result;
+        return result is Outcome.TooLong(var reason) ? new Refusal.Invalid(reason) : result;
     }
 
     /// <summary>
@@ -49,7 +49,7 @@ public static class HistoryPolicies
     /// Committed once the policy has ended; ConditionFailed if there was no such policy. Other failures are as for
     /// setting one.
     /// </returns>
-    public static async ValueTask<Result<WriteResult>> EndPolicyAsync(
+    public static async ValueTask<Result<Outcome>> EndPolicyAsync(
         this StoreEngine engine, Caller caller, string prefix, CancellationToken cancellation)
     {
         if (RefusalOf(caller, prefix) is { } refusal) return refusal;
@@ -57,7 +57,7 @@ public static class HistoryPolicies
         engine.Audit.Record(caller, "end the history of" + AuditLog.Describe(caller, "prefix", prefix));
         var existed = caller.Command?.Version is not null; // an earlier attempt has found the policy
         var result = await store.EditPoliciesAsync(Without, cancellation, ClaimOf(caller));
-        return result is WriteResult.Committed && !existed ? new WriteResult.ConditionFailed(null) : result;
+        return result is Outcome.Committed && !existed ? new Outcome.ConditionFailed(null) : result;
 
         PolicyTable Without(PolicyTable table)
         {
@@ -67,7 +67,7 @@ public static class HistoryPolicies
         }
     }
 
-    private static Func<long, Task<WriteResult?>>? ClaimOf(Caller caller) =>
+    private static Func<long, Task<Outcome?>>? ClaimOf(Caller caller) =>
         caller.Command is { } command ? command.ClaimAsync : null;
 
     private static bool Concerns(HistoryPolicy policy, Grant grant) =>

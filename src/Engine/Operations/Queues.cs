@@ -40,19 +40,19 @@ public static class Queues
         // entry that the retry does not need.
         if (idempotency is { } id && await MayBeRepeatAsync(engine, taker, range, id, cancellation)
             && await DeleteOnceAsync(engine, taker, range, null, id, onlyIfRepeat: true, cancellation) is var earlier
-            && earlier.Value?.Outcome is not WriteResult.ConditionFailed)
+            && earlier.Value?.Outcome is not Outcome.ConditionFailed)
             return earlier;
         for (var round = 0; round < TakeRounds; round++)
         {
             var listed = await engine.ListValuesAsync(caller, next, bytesOf, cancellation);
             if (listed.Refusal is { } noPage) return noPage;
-            if (listed.Value.Error is { } error) return new Taken(new WriteResult.NotApplied(error), null);
+            if (listed.Value.Error is { } error) return new Taken(new Outcome.NotApplied(error), null);
             var first = listed.Value.Keys is [var found, ..] ? found : null;
             var taken = idempotency is { } given
                 ? await DeleteOnceAsync(engine, taker, range, first, given, onlyIfRepeat: false, cancellation)
                 : first is { } entry ? await DeleteAsync(engine, taker, entry, cancellation)
                 : (Taken?)null;
-            if (taken.Value?.Outcome is not WriteResult.ConditionFailed) return taken;
+            if (taken.Value?.Outcome is not Outcome.ConditionFailed) return taken;
         }
         return new Refusal.Overloaded();
     }
@@ -79,10 +79,10 @@ public static class Queues
     {
         var delete = Change.Delete(engine.Ids.Next(), listed.Entry.Revision);
         var ended = await engine.ChangeAsync(caller, listed.Key, delete, cancellation);
-        if (ended.Value is WriteResult.Unknown)
+        if (ended.Value is Outcome.Unknown)
         {
             var again = await engine.ChangeAsync(caller, listed.Key, delete, cancellation);
-            if (again.Value is WriteResult.Committed) ended = again;
+            if (again.Value is Outcome.Committed) ended = again;
         }
         return ended.Refusal is { } refusal ? refusal : new Taken(ended.Value, listed);
     }
@@ -115,9 +115,9 @@ public static class Queues
         };
         var ended = await engine.TransactAsync(caller, plan, cancellation);
         if (ended.Refusal is { } refusal) return refusal;
-        if (ended.Value is not WriteResult.Committed committed) return new Taken(ended.Value, null);
+        if (ended.Value is not Outcome.Committed committed) return new Taken(ended.Value, null);
         if (committed.Value is { } receipt) listed = Read(receipt.Bytes.Span);
-        else if (isGone) return new Taken(new WriteResult.ConditionFailed(null), null);
+        else if (isGone) return new Taken(new Outcome.ConditionFailed(null), null);
         return listed is null ? null : new Taken(committed, listed);
     }
 
@@ -148,4 +148,4 @@ public static class Queues
 
 /// <summary>The result of taking an entry from a queue, unless the queue was found empty.</summary>
 /// <param name="Entry">The entry that was deleted, or may have been; null if there is none to return.</param>
-public sealed record Taken(WriteResult Outcome, ListedKey? Entry);
+public sealed record Taken(Outcome Outcome, ListedKey? Entry);

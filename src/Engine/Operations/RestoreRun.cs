@@ -13,7 +13,7 @@ namespace OrleansKv.Engine;
 /// </param>
 public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency idempotency)
 {
-    private WriteResult? _failure;
+    private Outcome? _failure;
 
     /// <summary>
     /// Restores the entries. The node's configured size limits do not apply, because the entries may have been written
@@ -34,11 +34,11 @@ public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency id
         var outcomes = await engine.Admission.InBulkAsync(concurrent => BatchSchedule.RunAsync(
             entries, entry => entry.Key, EngineLimits.BatchTime, engine.Time,
             (entry, _, stop) => entry.IsLockClaim ? ReserveAsync(entry, stop) : RestoreAsync(entry, stop),
-            _ => Fail(new WriteResult.Unknown("The request took too long.")), cancellation, concurrent));
+            _ => Fail(new Outcome.Unknown("The request took too long.")), cancellation, concurrent));
         return new Restored(
-            Count(Outcome.Created), Count(Outcome.Existing), Count(Outcome.Expired), Count(Outcome.Lock), _failure);
+            Count(Fate.Created), Count(Fate.Existing), Count(Fate.Expired), Count(Fate.Lock), _failure);
 
-        int Count(Outcome wanted) => outcomes.Count(outcome => outcome == wanted);
+        int Count(Fate wanted) => outcomes.Count(outcome => outcome == wanted);
     }
 
     private Change Creation(BackupItem.Entry entry) => idempotency.Identify(
@@ -49,23 +49,23 @@ public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency id
         });
 
     /// <summary>Reserves a free lock until its saved expiry, in place of its saved holder (rule R178).</summary>
-    private async ValueTask<Outcome> ReserveAsync(BackupItem.Entry claim, CancellationToken cancellation) =>
-        claim.AsRestored() is { } reservation && await RestoreAsync(reservation, cancellation) == Outcome.Failed
-            ? Outcome.Failed
-            : Outcome.Lock;
+    private async ValueTask<Fate> ReserveAsync(BackupItem.Entry claim, CancellationToken cancellation) =>
+        claim.AsRestored() is { } reservation && await RestoreAsync(reservation, cancellation) == Fate.Failed
+            ? Fate.Failed
+            : Fate.Lock;
 
-    private async ValueTask<Outcome> RestoreAsync(BackupItem.Entry entry, CancellationToken cancellation)
+    private async ValueTask<Fate> RestoreAsync(BackupItem.Entry entry, CancellationToken cancellation)
     {
-        if (Volatile.Read(ref _failure) is not null) return Outcome.Failed;
-        if (engine.Admission.IsStopping) return Fail(new WriteResult.Unknown("The node is stopping."));
+        if (Volatile.Read(ref _failure) is not null) return Fate.Failed;
+        if (engine.Admission.IsStopping) return Fail(new Outcome.Unknown("The node is stopping."));
         var isOverdue = entry.ExpiresAt != 0 && entry.ExpiresAt <= engine.Time.GetUtcNow().ToUnixTimeMilliseconds();
         // An expired value with a history is restored for the sake of that history, and then expires again.
-        if (isOverdue && entry.History.IsEmpty) return Outcome.Expired;
+        if (isOverdue && entry.History.IsEmpty) return Fate.Expired;
         var key = StoreEngine.Stored(caller, entry.Key);
-        var outcome = OutcomeOf(await engine.Store.ChangeAsync(key, Creation(entry), cancellation));
-        if (outcome != Outcome.Failed && (entry.IsDeleted || isOverdue))
-            return entry.IsDeleted ? Outcome.Deleted : Outcome.Expired;
-        return outcome == Outcome.Existing && SequenceKeys.PrefixOfHead(entry.Key.Text) is not null
+        var outcome = FateOf(await engine.Store.ChangeAsync(key, Creation(entry), cancellation));
+        if (outcome != Fate.Failed && (entry.IsDeleted || isOverdue))
+            return entry.IsDeleted ? Fate.Deleted : Fate.Expired;
+        return outcome == Fate.Existing && SequenceKeys.PrefixOfHead(entry.Key.Text) is not null
             ? await AdvanceAsync(entry, cancellation)
             : outcome;
     }
@@ -74,7 +74,7 @@ public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency id
     /// Raises a sequence's last position to the one in the backup. It uses a transaction, because a compare-and-set
     /// could lose to concurrent pushes forever.
     /// </summary>
-    private async ValueTask<Outcome> AdvanceAsync(BackupItem.Entry head, CancellationToken cancellation)
+    private async ValueTask<Fate> AdvanceAsync(BackupItem.Entry head, CancellationToken cancellation)
     {
         var plan = new TransactionPlan([head.Key], new HashSet<int> { 0 }, (states, _) => new(
             states[0].Value is { } current && SequenceKeys.Advances(head.Value, current)
@@ -82,8 +82,8 @@ public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency id
                 : TransactionDecision.None));
         plan = plan with { Identity = plan.Identity with { Options = new() { IsRestore = true } } };
         var ended = await engine.TransactAsync(caller with { Rules = FrontEndRules.Default }, plan, cancellation);
-        if (ended.Refusal is { } refusal) return Fail(new WriteResult.Unknown(refusal.Message));
-        return ended.Value is WriteResult.Committed ? Outcome.Existing : OutcomeOf(ended.Value);
+        if (ended.Refusal is { } refusal) return Fail(new Outcome.Unknown(refusal.Message));
+        return ended.Value is Outcome.Committed ? Fate.Existing : FateOf(ended.Value);
     }
 
     private static Refusal.Invalid? RefusalOfHistory(BackupItem.Entry entry)
@@ -99,22 +99,22 @@ public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency id
         }
     }
 
-    private Outcome OutcomeOf(WriteResult result) => result switch
+    private Fate FateOf(Outcome result) => result switch
     {
-        WriteResult.Committed => Outcome.Created,
-        WriteResult.ConditionFailed or WriteResult.IdempotencyMismatch => Outcome.Existing,
+        Outcome.Committed => Fate.Created,
+        Outcome.ConditionFailed or Outcome.IdempotencyMismatch => Fate.Existing,
         // The outcome of the part as a whole is unknown, because other entries may have been created.
-        WriteResult.NotApplied(var reason) => Fail(new WriteResult.Unknown(reason)),
+        Outcome.NotApplied(var reason) => Fail(new Outcome.Unknown(reason)),
         _ => Fail(result),
     };
 
-    private Outcome Fail(WriteResult result)
+    private Fate Fail(Outcome result)
     {
         Interlocked.CompareExchange(ref _failure, result, null);
-        return Outcome.Failed;
+        return Fate.Failed;
     }
 
-    private enum Outcome
+    private enum Fate
     {
         Created,
         Existing,
@@ -131,4 +131,4 @@ public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency id
 
 /// <summary>The result of restoring one part of a backup.</summary>
 /// <param name="Failure">The first failure; null if every entry was created, was there already or has expired.</param>
-public sealed record Restored(int Created, int Existing, int Expired, int Locks, WriteResult? Failure);
+public sealed record Restored(int Created, int Existing, int Expired, int Locks, Outcome? Failure);

@@ -28,7 +28,7 @@ public static class Restores
 
     /// <summary>Begins a restore of the caller's application, or of the whole store.</summary>
     /// <returns>Committed once no node begins a client's write of the blocked keys.</returns>
-    public static async ValueTask<Result<WriteResult>> BeginRestoreAsync(
+    public static async ValueTask<Result<Outcome>> BeginRestoreAsync(
         this StoreEngine engine, Caller caller, UnfinishedRestore restore, CancellationToken cancellation)
     {
         if (restore.Floor is < 0 or > Limits.RevisionFloor || restore.DataIds.Any(id => id is null)
@@ -41,7 +41,7 @@ public static class Restores
 
     /// <summary>Finishes or abandons a restore.</summary>
     /// <returns>Committed once all nodes accept writes again.</returns>
-    public static ValueTask<Result<WriteResult>> EndRestoreAsync(
+    public static ValueTask<Result<Outcome>> EndRestoreAsync(
         this StoreEngine engine, Caller caller, Guid id, bool isFinished, CancellationToken cancellation) =>
         engine.EditAsync(
             caller, isFinished ? "finish a restore" : "abandon a restore",
@@ -78,7 +78,7 @@ public static class Restores
         DataIds = [.. DataId.Of(application, restore.DataIds)],
     };
 
-    private static async ValueTask<Result<WriteResult>> EditAsync(
+    private static async ValueTask<Result<Outcome>> EditAsync(
         this StoreEngine engine, Caller caller, string action,
         Func<RestoreState, (RestoreState State, string? Refusal)> edit, CancellationToken cancellation)
     {
@@ -87,7 +87,7 @@ public static class Restores
         engine.Audit.Record(caller, action);
         string? refusal = null;
         var result = await store.EditAsync(Apply, cancellation);
-        return result is WriteResult.Committed && refusal is not null ? new Refusal.RestoreConflict(refusal) : result;
+        return result is Outcome.Committed && refusal is not null ? new Refusal.RestoreConflict(refusal) : result;
 
         RestoreState Apply(RestoreState state)
         {

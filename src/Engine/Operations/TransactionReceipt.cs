@@ -1,4 +1,5 @@
 using OrleansKv.Consensus.Binary;
+using OrleansKv.Consensus.Codec;
 
 namespace OrleansKv.Engine;
 
@@ -33,18 +34,15 @@ internal static class TransactionReceipt
     /// <summary>Encodes an outcome for a receipt key: also a rejection, and the results of small gets.</summary>
     public static ReadOnlyMemory<byte> WriteWhole(TransactionOutcome outcome)
     {
-        if (outcome.Result is WriteResult.Committed)
+        if (outcome.Result is Outcome.Committed)
         {
             var read = outcome.Results.Sum(result => (result.Read as ReadResult.Found)?.Value.Bytes.Length ?? 0L);
             return Write(outcome, _ => true, keepsReads: read <= ReadBytes);
         }
-        var (failure, revision, reason) = OutcomeTable.Describe(outcome.Result);
         var to = new ByteWriter(32);
         to.Byte((byte)(Rejected | (outcome.Succeeded ? 1 : 0)));
         to.Number(outcome.RefusedAt + 1 ?? 0);
-        to.Byte(failure.Wire);
-        to.Number(revision ?? 0);
-        to.Reason(reason);
+        OutcomeCodec.Write(to, outcome.Result);
         return to.WrittenMemory;
     }
 
@@ -62,7 +60,7 @@ internal static class TransactionReceipt
                 Write(to, read);
                 continue;
             }
-            if (result.Written is not WriteResult.Committed change)
+            if (result.Written is not Outcome.Committed change)
             {
                 to.Byte(result.Written is null ? Get : NothingDeleted);
                 continue;
@@ -103,7 +101,7 @@ internal static class TransactionReceipt
                 : null;
 
         static bool IsElsewhere(OperationResult result) =>
-            ReferenceEquals((result.Written as WriteResult.Committed)?.Value, Elsewhere);
+            ReferenceEquals((result.Written as Outcome.Committed)?.Value, Elsewhere);
     }
 
     public static TransactionOutcome Read(ReadOnlySpan<byte> receipt)
@@ -114,12 +112,12 @@ internal static class TransactionReceipt
         if ((first & Rejected) != 0)
         {
             var at = (int)from.Number() - 1;
-            var failure = OutcomeTable.FromWire(from.Byte())!.ToResult(from.Number(), from.Reason());
+            var failure = OutcomeCodec.ReadWrite(ref from);
             return new(failure, succeeded, []) { RefusedAt = at < 0 ? null : at, IsRetry = true };
         }
         var results = new List<OperationResult>();
         while (from.Remaining > 0) results.Add(ReadOne(ref from));
-        return new(new WriteResult.Committed(0, false), succeeded, results) { IsRetry = true };
+        return new(new Outcome.Committed(0, false), succeeded, results) { IsRetry = true };
     }
 
     private static void Write(ByteWriter to, ReadResult read)
@@ -136,9 +134,9 @@ internal static class TransactionReceipt
         Get => default,
         Absent => new(null, Read: new ReadResult.Absent()),
         Found => new(null, Read: new KeyState(from.Value(), from.Number(), new(from.Number()), default).Found),
-        NothingDeleted => new(null, Written: new WriteResult.ConditionFailed(null)),
-        ValueIsElsewhere => new(null, Written: new WriteResult.Committed(0, false) { Value = Elsewhere }),
-        var flags => new(null, Written: new WriteResult.Committed(
+        NothingDeleted => new(null, Written: new Outcome.ConditionFailed(null)),
+        ValueIsElsewhere => new(null, Written: new Outcome.Committed(0, false) { Value = Elsewhere }),
+        var flags => new(null, Written: new Outcome.Committed(
             from.Number(), (flags & Created) != 0, (flags & HasNumber) != 0 ? from.Signed() : null)
         {
             Value = (flags & HasValue) != 0 ? from.Value() : null,

@@ -23,12 +23,12 @@ public static class Transactions
         }
         var run = new Run(engine, caller, request, bytesOf) { RefusalIfNew = refusal };
         var ended = await engine.TransactAsync(caller, run.Plan(), cancellation);
-        if ((ended.Refusal ?? (ended.Value is WriteResult.Committed { Value: null } ? run.Refusal : null)) is { } late)
+        if ((ended.Refusal ?? (ended.Value is Outcome.Committed { Value: null } ? run.Refusal : null)) is { } late)
             return late;
         return ended.Value switch
         {
-            WriteResult.Committed { Value: { } receipt } => TransactionReceipt.Read(receipt.Bytes.Span),
-            WriteResult.Committed => run.Outcome!,
+            Outcome.Committed { Value: { } receipt } => TransactionReceipt.Read(receipt.Bytes.Span),
+            Outcome.Committed => run.Decided!,
             var failure => new TransactionOutcome(failure, false, []),
         };
     }
@@ -47,10 +47,10 @@ public static class Transactions
         });
         var ended = await engine.TransactAsync(caller, plan, cancellation);
         if (ended.Refusal is { } refusal) return refusal;
-        if (ended.Value is WriteResult.Committed) return read;
-        return ended.Value is WriteResult.TooLong(var reason)
+        if (ended.Value is Outcome.Committed) return read;
+        return ended.Value is Outcome.TooLong(var reason)
             ? new Refusal.Invalid(reason)
-            : new Refusal.Unavailable(OutcomeTable.Describe(ended.Value).Reason);
+            : new Refusal.Unavailable(OutcomeTable.Describe(ended.Value.ToResult()).Reason);
     }
 
     /// <summary>Validates a request. Both branches are checked, whichever would run.</summary>
@@ -79,7 +79,7 @@ public static class Transactions
         private long _reserved;
 
         /// <summary>The outcome of the latest evaluation of the transaction.</summary>
-        public TransactionOutcome? Outcome { get; private set; }
+        public TransactionOutcome? Decided { get; private set; }
 
         /// <summary>
         /// The refusal if the latest evaluation's response exceeded a size or memory limit; otherwise null.
@@ -134,8 +134,8 @@ public static class Transactions
                 var state = keys[_indexes[key]];
                 if (condition.CannotCompare(state.Value))
                 {
-                    (Outcome, Refusal) = (new(NoInteger(key), false, []), null);
-                    return WithAnswer(TransactionDecision.None, Outcome);
+                    (Decided, Refusal) = (new(NoInteger(key), false, []), null);
+                    return WithAnswer(TransactionDecision.None, Decided);
                 }
                 if (!(succeeded = condition.HoldsFor(state.Value, state.Revision))) break;
             }
@@ -143,17 +143,17 @@ public static class Transactions
             foreach (var (key, change) in succeeded ? request.Then : request.Else)
             {
                 var result = Carry(keys, _indexes[key], change);
-                if (result.Written is { } failure and not WriteResult.Committed && !IsNothingToDelete(change!, failure))
+                if (result.Written is { } failure and not Outcome.Committed && !IsNothingToDelete(change!, failure))
                 {
-                    (Outcome, Refusal) = (new(failure, succeeded, []) { RefusedAt = results.Count }, null);
-                    return WithAnswer(TransactionDecision.None, Outcome);
+                    (Decided, Refusal) = (new(failure, succeeded, []) { RefusedAt = results.Count }, null);
+                    return WithAnswer(TransactionDecision.None, Decided);
                 }
                 results.Add(result);
             }
-            (Outcome, Refusal) = (new(new WriteResult.Committed(0, false), succeeded, results), NoRoom(results));
+            (Decided, Refusal) = (new(new Outcome.Committed(0, false), succeeded, results), NoRoom(results));
             return Refusal is not null ? TransactionDecision.None
                 : request.Idempotency is null ? new(keys.Updates)
-                : WithAnswer(WithReceipts(keys.Updates, Outcome), Outcome);
+                : WithAnswer(WithReceipts(keys.Updates, Decided), Decided);
         }
 
         /// <summary>Adds the whole outcome to the decision, if the request has a receipt key (rule R180).</summary>
@@ -169,7 +169,7 @@ public static class Transactions
         private TransactionDecision WithReceipts(List<KeyUpdate> updates, TransactionOutcome outcome)
         {
             var returning = (outcome.Succeeded ? request.Then : request.Else).Index()
-                .Where(step => outcome.Results[step.Index].Written is WriteResult.Committed { Value: not null })
+                .Where(step => outcome.Results[step.Index].Written is Outcome.Committed { Value: not null })
                 .ToLookup(step => _indexes[step.Item.Key], step => step.Index);
             for (var i = 0; i < updates.Count; i++)
                 if (returning[updates[i].Index] is var own && own.Any()
@@ -182,7 +182,7 @@ public static class Transactions
         {
             if (change is null) return new(null, Read: keys[index].Found ?? (ReadResult)new ReadResult.Absent());
             if (change.Operation.NeedsKey && keys[index].Value is null)
-                return new(null, Written: new WriteResult.ConditionFailed(null));
+                return new(null, Written: new Outcome.ConditionFailed(null));
             if (change.Operation.Grows) change = change.LimitedTo(engine.MaxValueBytes(caller));
             return new(null, Written: keys.Apply(index, change));
         }
@@ -191,11 +191,11 @@ public static class Transactions
         /// The error for comparing a value that is not an integer with a bound. Running the else branch instead would
         /// treat a balance of 30.5, or of "thirty", as too low.
         /// </summary>
-        private static WriteResult.WrongType NoInteger(Key key) => new(
+        private static Outcome.WrongType NoInteger(Key key) => new(
             $"The key '{key}' is compared with a bound, but its value is not a 64-bit integer. Nothing was changed.");
 
-        private static bool IsNothingToDelete(Change change, WriteResult failure) =>
-            MayFindNothing(change) && failure is WriteResult.ConditionFailed;
+        private static bool IsNothingToDelete(Change change, Outcome failure) =>
+            MayFindNothing(change) && failure is Outcome.ConditionFailed;
 
         private static bool MayFindNothing(Change change) =>
             change is { IsDelete: true, Condition.Kind: ConditionKind.Always };
@@ -208,7 +208,7 @@ public static class Transactions
         {
             var values = results
                 .Select(result =>
-                    (result.Read as ReadResult.Found)?.Value ?? (result.Written as WriteResult.Committed)?.Value)
+                    (result.Read as ReadResult.Found)?.Value ?? (result.Written as Outcome.Committed)?.Value)
                 .OfType<Value>().ToList();
             var limit = Math.Max(engine.Options.MaxBatchAnswerBytes, Limits.ValueBytes);
             if (values.Sum(value => (long)value.Bytes.Length) > limit)
@@ -247,7 +247,7 @@ public readonly record struct KeyCondition(Key Key, Condition Condition);
 /// <param name="Result">Committed if a branch ran; otherwise the failure, as for a single change.</param>
 /// <param name="Succeeded">Whether the comparisons held. Valid if a branch ran or was refused.</param>
 /// <param name="Results">A result for each operation of the branch that ran.</param>
-public sealed record TransactionOutcome(WriteResult Result, bool Succeeded, IReadOnlyList<OperationResult> Results)
+public sealed record TransactionOutcome(Outcome Result, bool Succeeded, IReadOnlyList<OperationResult> Results)
 {
     /// <summary>The index of the operation that made the transaction fail; null if no single operation did.</summary>
     public int? RefusedAt { get; init; }

@@ -48,7 +48,7 @@ public sealed class AccessControl(ISystemStore? store, TimeProvider time, AuditL
         return read.Refusal is { } refusal ? refusal : read.Value.Table;
     }
 
-    public ValueTask<Result<WriteResult>> CreateAsync(
+    public ValueTask<Result<Outcome>> CreateAsync(
         Caller caller, TokenRequest wanted, CancellationToken cancellation)
     {
         if (wanted.Problem() is { } problem) return new(new Refusal.Invalid(problem));
@@ -64,7 +64,7 @@ public sealed class AccessControl(ISystemStore? store, TimeProvider time, AuditL
         };
     }
 
-    public ValueTask<Result<WriteResult>> RevokeAsync(Caller caller, string name, CancellationToken cancellation) =>
+    public ValueTask<Result<Outcome>> RevokeAsync(Caller caller, string name, CancellationToken cancellation) =>
         ChangeAsync(
             caller, $"revoke the token {Uri.EscapeDataString(name)}",
             table => table.Tokens.Any(token => token.Name == name)
@@ -85,7 +85,7 @@ public sealed class AccessControl(ISystemStore? store, TimeProvider time, AuditL
         return (TokenTable.Of(read), (read as ReadResult.Found)?.Revision);
     }
 
-    private async ValueTask<Result<WriteResult>> ChangeAsync(
+    private async ValueTask<Result<Outcome>> ChangeAsync(
         Caller caller, string action, Func<TokenTable, Result<TokenTable>> change, CancellationToken cancellation)
     {
         audit.Record(caller, action);
@@ -103,7 +103,7 @@ public sealed class AccessControl(ISystemStore? store, TimeProvider time, AuditL
             var result = await store!.CompareAndSetAsync(
                 TokenTable.Name, value, read.Value.Revision, CancellationToken.None);
             _cache!.Forget();
-            if (result is not WriteResult.ConditionFailed || attempt == Attempts) return result;
+            if (result is not Outcome.ConditionFailed || attempt == Attempts) return result;
         }
     }
 }

@@ -25,8 +25,8 @@ public static class FirstToken
             {
                 switch (await store.CompareAndSetAsync(TokenTable.Name, table, null, cancellationToken))
                 {
-                    case WriteResult.Committed: return true;
-                    case WriteResult.ConditionFailed: return false;
+                    case Outcome.Committed: return true;
+                    case Outcome.ConditionFailed: return false;
                 }
                 await pause.WaitForNextTickAsync(cancellationToken);
             }

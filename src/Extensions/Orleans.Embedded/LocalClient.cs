@@ -165,7 +165,7 @@ internal sealed class LocalClient(
     public Task<ClusterStatus> GetStatusAsync(CancellationToken cancellationToken = default) =>
         Task.FromResult(node.Status with { BusyKeys = node.Engine.Sampler.Busiest(_caller.Grant) });
 
-    private delegate ValueTask<Result<WriteResult>> Send(Change change, CancellationToken stop);
+    private delegate ValueTask<Result<Outcome>> Send(Change change, CancellationToken stop);
 
     private static Attempt<T> Busy<T>(string reason) => new Attempt<T>.Busy(reason, null);
 
@@ -206,7 +206,7 @@ internal sealed class LocalClient(
         if (age is { } since) change = change with { Age = Math.Max(1, (long)Math.Ceiling(since.TotalMilliseconds)) };
         var written = await send(change, stop);
         if (written.Refusal is Refusal.Overloaded refusal) return Overloaded<WriteResult>(refusal);
-        return written.OrThrow() switch
+        return written.OrThrow().ToResult() switch
         {
             WriteResult.NotApplied(var reason) => Busy<WriteResult>(reason),
             WriteResult.Unknown { IsForgotten: false, Reason: var reason } => new Attempt<WriteResult>.Lost(reason),
@@ -233,10 +233,11 @@ internal sealed class LocalClient(
         var outcome = await Calls.TransactAsync(request, stop);
         if (outcome.Refusal is Refusal.Overloaded refusal) return Overloaded<TransactionResult>(refusal);
         var ended = outcome.OrThrow();
-        return TransactionAttempts.Classify(ended.Result is WriteResult.Committed
-            ? new(ended.Result, ended.Succeeded,
-                [.. ended.Results.Select(step => PreparedTransaction.ResultOf(step.Read, step.Written))])
-            : transaction.Failed(ended.Result, ended.RefusedAt, ended.Succeeded));
+        var result = ended.Result.ToResult();
+        return TransactionAttempts.Classify(result is WriteResult.Committed
+            ? new(result, ended.Succeeded,
+                [.. ended.Results.Select(step => PreparedTransaction.ResultOf(step.Read, step.Written?.ToResult()))])
+            : transaction.Failed(result, ended.RefusedAt, ended.Succeeded));
     }
 
     /// <summary>

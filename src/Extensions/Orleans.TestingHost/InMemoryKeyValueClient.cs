@@ -97,7 +97,7 @@ public sealed class InMemoryKeyValueClient : IKeyValueClient, IAsyncDisposable, 
         ObjectDisposedException.ThrowIf(_node.IsClosed, this);
         var caller = new Caller(Grant.Everything("the test"), FrontEndRules.Default);
         return Task.Run(
-            async () => (await _node.Engine.ClearAsync(caller, revisionFloor: 0, cancellationToken)).OrThrow(),
+            async () => (await _node.Engine.ClearAsync(caller, 0, cancellationToken)).OrThrow().ToResult(),
             cancellationToken);
     }
 

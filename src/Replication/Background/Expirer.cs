@@ -322,7 +322,7 @@ internal sealed class Expirer
             && await QuorumRead.RunAsync(_cluster, key, _cluster.Clock.Deadline) is { Entry: { } chosen }
             && overdue.Revision.IsBelow(chosen.Revision))
             _walk.CountOutdated();
-        else if (await _store.ExpireAsync(key, new(overdue.ExpiresAt)) is WriteResult.Committed)
+        else if (await _store.ExpireAsync(key, new(overdue.ExpiresAt)) is Outcome.Committed)
             _walk.CountExpired();
         else
             Requeue(key, Now + RetryAfter);

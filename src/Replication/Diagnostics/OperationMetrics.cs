@@ -9,7 +9,7 @@ namespace OrleansKv.Replication.Diagnostics;
 public sealed class OperationMetrics
 {
     private const string Kind = "db.operation.name";
-    private const string Outcome = "orleanskv.outcome";
+    private const string OutcomeTag = "orleanskv.outcome";
 
     /// <summary>The outcome label of an operation whose client left before it ended.</summary>
     private const string Canceled = "canceled";
@@ -34,15 +34,15 @@ public sealed class OperationMetrics
     public long Start() => _time.GetTimestamp();
 
     /// <param name="result">The result of the change; null if the client left first.</param>
-    public void Changed(Change change, WriteResult? result, long start) =>
+    public void Changed(Change change, Outcome? result, long start) =>
         Record(change.Operation.Name, NameOf(result), start);
 
     /// <param name="result">The result of the read; null if the client left first.</param>
     public void Read(ReadResult? result, long start) => Record("get", NameOf(result), start);
 
-    internal void Transacted(WriteResult? result, long start) => Record("transaction", NameOf(result), start);
+    internal void Transacted(Outcome? result, long start) => Record("transaction", NameOf(result), start);
 
-    internal void Cleared(WriteResult? result, long start) => Record("clear", NameOf(result), start);
+    internal void Cleared(Outcome? result, long start) => Record("clear", NameOf(result), start);
 
     internal void Listed(ListResult? result, long start) => Record(
         "list",
@@ -54,11 +54,11 @@ public sealed class OperationMetrics
         },
         start);
 
-    private static string NameOf(WriteResult? result) => result switch
+    private static string NameOf(Outcome? result) => result switch
     {
-        WriteResult.Committed => "committed",
+        Outcome.Committed => "committed",
         null => Canceled,
-        _ => OutcomeTable.Describe(result).Outcome.Metric,
+        _ => OutcomeTable.Describe(result.ToResult()).Outcome.Metric,
     };
 
     private static string NameOf(ReadResult? result) => result switch
@@ -70,5 +70,5 @@ public sealed class OperationMetrics
     };
 
     private void Record(string kind, string outcome, long start) => _duration.Record(
-        _time.GetElapsedTime(start).TotalSeconds, new(Kind, kind), new(Outcome, outcome));
+        _time.GetElapsedTime(start).TotalSeconds, new(Kind, kind), new(OutcomeTag, outcome));
 }

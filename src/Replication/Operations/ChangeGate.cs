@@ -22,7 +22,7 @@ public sealed class ChangeGate(ClusterContext cluster)
     internal bool AwaitsClear { get => _awaitsClear; set => _awaitsClear = value; }
 
     /// <summary>Why no change of any kind may begin now; null if one may. Read after <see cref="Enter"/>.</summary>
-    internal WriteResult? WriteRefusal => cluster.Refusals.NotServing is { } outside ? outside
+    internal Outcome? WriteRefusal => cluster.Refusals.NotServing is { } outside ? outside
         : cluster.Pauses.HasResumed ? Refusals.Resumed
         : MustFinishClear ? new($"{cluster.Self} must first finish an interrupted clear.")
         : IsDraining ? new($"{cluster.Self} is being removed from the cluster: use another node.")

@@ -62,7 +62,7 @@ public sealed class NodeStore : INodeStore
         }
     }
 
-    public ValueTask<WriteResult> ChangeAsync(Key key, Change change, CancellationToken cancellationToken) =>
+    public ValueTask<Outcome> ChangeAsync(Key key, Change change, CancellationToken cancellationToken) =>
         ChangeAsync(key, change, UnixTime.None, cancellationToken);
 
     /// <summary>
@@ -70,11 +70,11 @@ public sealed class NodeStore : INodeStore
     /// <see cref="KeyOperations"/> passes it to the key's proposer. <c>Batch.Decide</c> in Consensus then decides the
     /// result: it recognizes retries, checks the condition and computes the new entry.
     /// </summary>
-    public async ValueTask<WriteResult> ChangeAsync(
+    public async ValueTask<Outcome> ChangeAsync(
         Key key, Change change, UnixTime deadline, CancellationToken cancellationToken)
     {
         var start = Metrics?.Start() ?? 0;
-        WriteResult? result = null;
+        Outcome? result = null;
         _gate.Enter();
         try
         {
@@ -89,7 +89,7 @@ public sealed class NodeStore : INodeStore
             // still remember that attempt (rule R60). RetryChecks has an example.
             if (change.RepeatAge != TimeSpan.Zero) change = (await _cluster.DateRetriesAsync([change], end))[0];
             result = await _parts.Dispatcher.RunAsync(key, change, end).WaitAsync(cancellationToken);
-            if (result is WriteResult.Unknown { IsForgotten: true })
+            if (result is Outcome.Unknown { IsForgotten: true })
                 result = await _parts.Receipts.FindChangeAsync(key, change, end).WaitAsync(cancellationToken) ?? result;
             return result;
         }
@@ -107,11 +107,11 @@ public sealed class NodeStore : INodeStore
         await _parts.Dispatcher.NoteAsync(dated, _cluster.Clock.Deadline).AsTask().WaitAsync(cancellationToken);
     }
 
-    public async ValueTask<WriteResult> TransactAsync(
+    public async ValueTask<Outcome> TransactAsync(
         TransactionPlan plan, UnixTime deadline, CancellationToken cancellationToken)
     {
         var start = Metrics?.Start() ?? 0;
-        WriteResult? result = null;
+        Outcome? result = null;
         _gate.Enter();
         try
         {
@@ -124,7 +124,7 @@ public sealed class NodeStore : INodeStore
                     return result = await _parts.Receipts.TransactAsync(plan, end).WaitAsync(cancellationToken);
             }
             result = await _parts.Transactions.RunAsync(plan, end).WaitAsync(cancellationToken);
-            if (result is not WriteResult.Unknown { IsForgotten: true }) return result;
+            if (result is not Outcome.Unknown { IsForgotten: true }) return result;
             var finding = _parts.Receipts.FindAsync(plan.Keys, plan.Identity, end);
             return result = await finding.WaitAsync(cancellationToken) ?? result;
         }
@@ -135,13 +135,13 @@ public sealed class NodeStore : INodeStore
         }
     }
 
-    public ValueTask<WriteResult> ClearAsync(long revisionFloor, CancellationToken cancellationToken) =>
+    public ValueTask<Outcome> ClearAsync(long revisionFloor, CancellationToken cancellationToken) =>
         ClearAsync(revisionFloor, null, cancellationToken);
 
-    public Task<WriteResult> BeginClearAsync(CancellationToken cancellationToken) =>
+    public Task<Outcome> BeginClearAsync(CancellationToken cancellationToken) =>
         _parts.Clearing.ReadEpochAsync(_cluster.Clock.Deadline).WaitAsync(cancellationToken);
 
-    public ValueTask<WriteResult> ClearEpochAsync(long epoch, CancellationToken cancellationToken) =>
+    public ValueTask<Outcome> ClearEpochAsync(long epoch, CancellationToken cancellationToken) =>
         ClearAsync(0, epoch, cancellationToken);
 
     public async ValueTask<ListResult> ListAsync(ListQuery query, CancellationToken cancellationToken)
@@ -206,12 +206,12 @@ public sealed class NodeStore : INodeStore
         bool HasExpired(EntryHint hint) => hint.ExpiresAt != 0 && hint.IsOverdue(_cluster.StoreTime.Median.Earliest);
     }
 
-    private async ValueTask<WriteResult> ClearAsync(
+    private async ValueTask<Outcome> ClearAsync(
         long revisionFloor, long? epoch, CancellationToken cancellationToken)
     {
         var start = Metrics?.Start() ?? 0;
         var deadline = _cluster.Clock.Deadline;
-        WriteResult? result = null;
+        Outcome? result = null;
         _gate.Enter();
         try
         {
@@ -227,7 +227,7 @@ public sealed class NodeStore : INodeStore
         }
     }
 
-    private WriteResult? RefusalOfWrite(Deadline deadline) =>
+    private Outcome? RefusalOfWrite(Deadline deadline) =>
         _gate.WriteRefusal ?? (_cluster.Clock.IsPast(deadline) ? Refusals.TooLate : null);
 
     /// <summary>The deadline of an operation, or that of its client if it is earlier; null if it has passed.</summary>

@@ -46,7 +46,7 @@ public sealed class SystemKeys : ISystemStore
     /// <summary>Writes if the key still has this revision.</summary>
     /// <param name="revision">Null: only if the key does not exist.</param>
     /// <returns>Only Committed means that it was written. After Unknown it may have been, or may still be.</returns>
-    public Task<WriteResult> CompareAndSetAsync(
+    public Task<Outcome> CompareAndSetAsync(
         string name, Value value, long? revision, CancellationToken cancellationToken)
     {
         var condition = revision is { } known ? Condition.At(known) : Condition.Absent;
@@ -54,13 +54,13 @@ public sealed class SystemKeys : ISystemStore
     }
 
     /// <summary>Writes, whatever the key holds.</summary>
-    public Task<WriteResult> SetAsync(string name, Value value, CancellationToken cancellationToken) =>
+    public Task<Outcome> SetAsync(string name, Value value, CancellationToken cancellationToken) =>
         ChangeAsync(name, Change.Set(_cluster.Ids.Next(), value), cancellationToken);
 
     /// <summary>Deletes a system key.</summary>
     /// <param name="revision">Null: whatever the key holds.</param>
     /// <returns>ConditionFailed if the key has another revision, or does not exist.</returns>
-    public Task<WriteResult> DeleteAsync(string name, long? revision, CancellationToken cancellationToken) =>
+    public Task<Outcome> DeleteAsync(string name, long? revision, CancellationToken cancellationToken) =>
         ChangeAsync(name, Change.Delete(_cluster.Ids.Next(), revision), cancellationToken);
 
     /// <summary>All keys whose names begin with the prefix, in byte order, each read linearizably.</summary>
@@ -79,7 +79,7 @@ public sealed class SystemKeys : ISystemStore
         }
     }
 
-    private Task<WriteResult> ChangeAsync(string name, Change change, CancellationToken cancellationToken) =>
+    private Task<Outcome> ChangeAsync(string name, Change change, CancellationToken cancellationToken) =>
         _keys.ChangeAsync(KeyOf(name), change, _cluster.Clock.Deadline).WaitAsync(cancellationToken);
 
     /// <exception cref="ArgumentException">The name is not valid, or in no range of system keys.</exception>

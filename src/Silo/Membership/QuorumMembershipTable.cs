@@ -42,10 +42,10 @@ internal sealed class QuorumMembershipTable(SystemKeys keys, string cluster) : K
         IsCommitted("deleted", await keys.DeleteAsync(key, revision, cancellation));
 
     /// <returns>False if the condition failed.</returns>
-    private static bool IsCommitted(string what, WriteResult result) => result switch
+    private static bool IsCommitted(string what, Outcome result) => result switch
     {
-        WriteResult.Committed => true,
-        WriteResult.ConditionFailed => false,
+        Outcome.Committed => true,
+        Outcome.ConditionFailed => false,
         _ => throw Failed(what, result),
     };
 
@@ -53,8 +53,8 @@ internal sealed class QuorumMembershipTable(SystemKeys keys, string cluster) : K
         new($"The membership cannot be {what}: " + result switch
         {
             ReadResult.Unavailable read => read.Reason,
-            WriteResult.NotApplied refused => refused.Reason,
-            WriteResult.Unknown unknown => unknown.Reason,
+            Outcome.NotApplied refused => refused.Reason,
+            Outcome.Unknown unknown => unknown.Reason,
             _ => $"{result}",
         });
 }

@@ -11,7 +11,7 @@ public sealed class ScriptedHistories : IHistoryStore
     public bool IsDown { get; set; }
 
     /// <summary>How a change of the policies ends; null: it is committed.</summary>
-    public WriteResult? Edit { get; set; }
+    public Outcome? Edit { get; set; }
 
     /// <summary>A defect of the store.</summary>
     public Exception? Failure { get; set; }
@@ -38,13 +38,13 @@ public sealed class ScriptedHistories : IHistoryStore
 
     public Task<PolicyTable?> ReadPoliciesAsync(CancellationToken cancellationToken) => AnswerAsync(() => _policies);
 
-    public Task<WriteResult> EditPoliciesAsync(
+    public Task<Outcome> EditPoliciesAsync(
         Func<PolicyTable, PolicyTable?> edit, CancellationToken cancellationToken,
-        Func<long, Task<WriteResult?>>? claim = null)
+        Func<long, Task<Outcome?>>? claim = null)
     {
         if (Failure is { } failure) throw failure;
         if (Edit is null) _policies = edit(_policies)!;
-        return Task.FromResult(Edit ?? new WriteResult.Committed(1, false));
+        return Task.FromResult(Edit ?? new Outcome.Committed(1, false));
     }
 
     private Task<T?> AnswerAsync<T>(Func<T> answer) where T : class =>

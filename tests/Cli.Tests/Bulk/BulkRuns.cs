@@ -341,7 +341,7 @@ public class BulkRuns
         var puts = new ConcurrentDictionary<string, int>();
         cluster.Store.BeforeChange = key =>
         {
-            if (isBusy?.Invoke(key.Text) == true) return new WriteResult.NotApplied("It is busy.");
+            if (isBusy?.Invoke(key.Text) == true) return new Outcome.NotApplied("It is busy.");
             puts.AddOrUpdate(key.Text, 1, (_, count) => count + 1);
             return null;
         };

@@ -83,7 +83,7 @@ public class Retries
     {
         await using var cluster = await ApiCluster.StartAsync();
         cluster.A.FailFirst(1, Abort);
-        cluster.Store.BeforeChange = key => key.Text == "b" ? new WriteResult.NotApplied("It is busy.") : null;
+        cluster.Store.BeforeChange = key => key.Text == "b" ? new Outcome.NotApplied("It is busy.") : null;
         var terminal = cluster.Terminal();
         Assert.Equal(5, await terminal.RunAsync("mset", "a", "1", "b", "2"));
         Assert.Contains("b: it may have been stored", $"{terminal.Error}", StringComparison.Ordinal);

@@ -58,7 +58,7 @@ internal sealed class LockWorld
 
     public IReadOnlyList<ListedKey> List(string prefix) => Done(Store.ListAsync(new(prefix, null, 1000), default)).Keys;
 
-    public WriteResult Clear() => Done(Store.ClearAsync(0, default));
+    public WriteResult Clear() => Done(Store.ClearAsync(0, default)).ToResult();
 
     public WriteResult Apply(string key, Value? value, WriteOptions? options, Participant sender)
     {
@@ -68,7 +68,7 @@ internal sealed class LockWorld
         var change = value is null
             ? Change.Delete(id, condition.Kind == ConditionKind.Revision ? condition.Revision : null)
             : Change.Set(id, value, condition, expires);
-        var result = Done(Store.ChangeAsync(Key.From(key), change, default));
+        var result = Done(Store.ChangeAsync(Key.From(key), change, default)).ToResult();
         if (result is WriteResult.Committed committed) Committed?.Invoke(key, committed, sender);
         return result;
     }

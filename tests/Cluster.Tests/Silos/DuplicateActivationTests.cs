@@ -22,7 +22,7 @@ public sealed class DuplicateActivationTests(SiloCluster cluster) : SiloTest(clu
         // Each node sees only its own silo, and takes itself for the owner.
         await Task.WhenAll(Cluster.Nodes.Select(node => history.IncrementAsync(
             $"{node.Id}", Increments, () => node.ReadAsync(key),
-            (text, at) => node.ChangeAsync(key, ConditionalSet(text, at)))));
+            (text, at) => node.Store.ChangeAsync(Key.From(key), ConditionalSet(text, at), default).AsTask())));
 
         Assert.Equal(3, (await Cluster.ActivationsAsync(key)).Count);
         history.AssertHolds(await Cluster.Nodes[0].ReadAsync(key));
@@ -61,7 +61,7 @@ public sealed class DuplicateActivationTests(SiloCluster cluster) : SiloTest(clu
         private int _unknown;
 
         public async Task IncrementAsync(
-            string who, int times, Func<Task<ReadResult>> read, Func<string, long, Task<WriteResult>> write)
+            string who, int times, Func<Task<ReadResult>> read, Func<string, long, Task<Outcome>> write)
         {
             for (var done = 0; done < times;)
             {
@@ -75,13 +75,13 @@ public sealed class DuplicateActivationTests(SiloCluster cluster) : SiloTest(clu
                 var text = $"{now}>{who}{done}";
                 switch (await write(text, now))
                 {
-                    case WriteResult.Committed committed:
+                    case Outcome.Committed committed:
                         if (now > 0) Assert.Equal(now + 1, committed.Revision);
                         Assert.True(_acknowledged.TryAdd(committed.Revision, text), $"{text}: not alone");
                         if (now is 0) _first = committed.Revision;
                         done++;
                         break;
-                    case WriteResult.Unknown:
+                    case Outcome.Unknown:
                         Interlocked.Increment(ref _unknown);
                         break;
                 }

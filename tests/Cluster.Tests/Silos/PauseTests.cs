@@ -25,7 +25,7 @@ public sealed class PauseTests(SiloCluster cluster) : SiloTest(cluster)
                 return pauses.HasResumed;
             });
             KeyWrite[] late = [await grain.TrySetAsync("late"), await store.ClearAsync()];
-            Assert.All(late, write => Assert.Equal(Refusals.Resumed, write.ToResult()));
+            Assert.All(late, write => Assert.Equal(Refusals.Resumed.ToResult(), write.ToResult()));
         }
         finally
         {

@@ -24,8 +24,8 @@ internal static class StoreText
     public static Task<WriteResult> DeleteAsync(this SiloNode node, string key) =>
         node.ChangeAsync(key, Change.Delete(NewId()));
 
-    public static Task<WriteResult> ChangeAsync(this SiloNode node, string key, Change change) =>
-        node.Store.ChangeAsync(Key.From(key), change, CancellationToken.None).AsTask();
+    public static async Task<WriteResult> ChangeAsync(this SiloNode node, string key, Change change) =>
+        (await node.Store.ChangeAsync(Key.From(key), change, CancellationToken.None)).ToResult();
 
     /// <returns>The text; null when there is none.</returns>
     public static async Task<string?> TextAsync(

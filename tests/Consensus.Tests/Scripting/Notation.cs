@@ -73,18 +73,18 @@ public static class Notation
         _ => throw new FormatException($"{reply.GetType().Name} has no notation."),
     };
 
-    public static string Text(WriteResult result) => result switch
+    public static string Text(Outcome result) => result switch
     {
-        WriteResult.Committed m =>
+        Outcome.Committed m =>
             $"committed {m.Revision}{(m.Created ? " created" : "")}{(m.Number is { } n ? $" = {n}" : "")}",
-        WriteResult.ConditionFailed { Revision: { } revision } => $"condition failed at {revision}",
-        WriteResult.ConditionFailed => "condition failed, absent",
-        WriteResult.NotANumber m => $"not a number at {m.Revision}",
-        WriteResult.Overflow m => $"overflow at {m.Revision ?? 0}",
-        WriteResult.IdempotencyMismatch => "idempotency mismatch",
-        WriteResult.NotApplied { Fenced: { } report } => $"fenced at {report.Counter}",
-        WriteResult.NotApplied => "not applied",
-        WriteResult.Unknown => "unknown",
+        Outcome.ConditionFailed { Revision: { } revision } => $"condition failed at {revision}",
+        Outcome.ConditionFailed => "condition failed, absent",
+        Outcome.NotANumber m => $"not a number at {m.Revision}",
+        Outcome.Overflow m => $"overflow at {m.Revision ?? 0}",
+        Outcome.IdempotencyMismatch => "idempotency mismatch",
+        Outcome.Fenced report => $"fenced at {report.Counter}",
+        Outcome.NotApplied => "not applied",
+        Outcome.Unknown => "unknown",
         _ => throw new FormatException($"{result.GetType().Name} has no notation."),
     };
 

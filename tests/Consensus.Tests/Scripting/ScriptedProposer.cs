@@ -60,15 +60,15 @@ public sealed class ScriptedProposer(string name, Key key, ITermSource terms)
     private string Text(Effect effect)
     {
         if (effect is Effect.Complete complete)
-            return $"{_names[complete.Proposal]}: {Outcome(complete)}";
+            return $"{_names[complete.Proposal]}: {OutcomeOf(complete)}";
         var broadcast = (Effect.Broadcast)effect;
         Round = broadcast.Round;
         _broadcasts.Add(Round, broadcast.Request);
         return $"{name}: {Notation.Text(broadcast.Request)}";
     }
 
-    private static string Outcome(Effect.Complete complete) =>
-        complete is { Proposal.Command: null, Result: WriteResult.Committed, Entry: { } entry }
+    private static string OutcomeOf(Effect.Complete complete) =>
+        complete is { Proposal.Command: null, Result: Outcome.Committed, Entry: { } entry }
             ? $"reads {Notation.Text(entry with { Since = 0, Applied = [] })}"
             : Notation.Text(complete.Result);
 

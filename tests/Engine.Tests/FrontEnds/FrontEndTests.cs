@@ -131,15 +131,15 @@ public sealed class FrontEndTests(FrontEndNode node)
         {
             var first = await PutAsync(default, expiresAt: 1000);
             Assert.Null((await store.GetAsync(key, Consistency.Local, default) as ReadResult.Found)?.ExpiresAt);
-            Assert.Equal(new WriteResult.ConditionFailed(null), await PutAsync(Condition.At(RevisionOf(first))));
+            Assert.Equal(new Outcome.ConditionFailed(null), await PutAsync(Condition.At(RevisionOf(first))));
             var second = RevisionOf(await PutAsync(default, expiresAt: 1000));
-            Assert.Equal(new WriteResult.Committed(second + 2, true), await PutAsync(default));
+            Assert.Equal(new Outcome.Committed(second + 2, true), await PutAsync(default));
         }
 
-        ValueTask<WriteResult> PutAsync(Condition condition, long expiresAt = 0) =>
+        ValueTask<Outcome> PutAsync(Condition condition, long expiresAt = 0) =>
             store.ChangeAsync(key, Change.Set(node.Engine.Ids.Next(), Text, condition, expiresAt), default);
 
-        static long RevisionOf(WriteResult result) => Assert.IsType<WriteResult.Committed>(result).Revision;
+        static long RevisionOf(Outcome result) => Assert.IsType<Outcome.Committed>(result).Revision;
     }
 
     [Theory, MemberData(nameof(FrontEnds))]

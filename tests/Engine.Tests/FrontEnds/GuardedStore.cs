@@ -35,7 +35,7 @@ public sealed class GuardedStore(INodeStore inner) : INodeStore
         return new ReadResult.Unavailable(Reason);
     }
 
-    public async ValueTask<WriteResult> ChangeAsync(
+    public async ValueTask<Outcome> ChangeAsync(
         Key key, Change change, UnixTime deadline, CancellationToken cancellationToken)
     {
         if (BeforeNextChange is { } before)
@@ -45,34 +45,34 @@ public sealed class GuardedStore(INodeStore inner) : INodeStore
         }
         if (Outage is not { } outage) return await inner.ChangeAsync(key, change, deadline, cancellationToken);
         await outage(key, change);
-        return new WriteResult.NotApplied(Reason);
+        return new Outcome.NotApplied(Reason);
     }
 
-    public ValueTask<WriteResult> ChangeAsync(Key key, Change change, CancellationToken cancellationToken) =>
+    public ValueTask<Outcome> ChangeAsync(Key key, Change change, CancellationToken cancellationToken) =>
         ChangeAsync(key, change, UnixTime.None, cancellationToken);
 
     public ValueTask<SnapshotPage> ReadSnapshotAsync(
         string prefix, SnapshotCursor? cursor, int limit, CancellationToken cancellationToken, string? reader) =>
         inner.ReadSnapshotAsync(prefix, cursor, limit, cancellationToken, reader);
 
-    public async ValueTask<WriteResult> TransactAsync(
+    public async ValueTask<Outcome> TransactAsync(
         TransactionPlan plan, UnixTime deadline, CancellationToken cancellationToken)
     {
         if (Outage is not { } outage) return await inner.TransactAsync(plan, deadline, cancellationToken);
         await outage(plan.Keys[0], null);
-        return new WriteResult.NotApplied(Reason);
+        return new Outcome.NotApplied(Reason);
     }
 
-    public ValueTask<WriteResult> ClearAsync(long revisionFloor, CancellationToken cancellationToken) =>
+    public ValueTask<Outcome> ClearAsync(long revisionFloor, CancellationToken cancellationToken) =>
         inner.ClearAsync(revisionFloor, cancellationToken);
 
     public ValueTask<ListResult> ListAsync(ListQuery query, CancellationToken cancellationToken) =>
         inner.ListAsync(query, cancellationToken);
 
-    public Task<WriteResult> BeginClearAsync(CancellationToken cancellationToken) =>
+    public Task<Outcome> BeginClearAsync(CancellationToken cancellationToken) =>
         inner.BeginClearAsync(cancellationToken);
 
-    public ValueTask<WriteResult> ClearEpochAsync(long epoch, CancellationToken cancellationToken) =>
+    public ValueTask<Outcome> ClearEpochAsync(long epoch, CancellationToken cancellationToken) =>
         inner.ClearEpochAsync(epoch, cancellationToken);
 
     public ValueTask<FloorStep> RaiseFloorAsync(

@@ -109,6 +109,6 @@ public sealed class SequenceFrontEndTests(FrontEndNode node)
         var put = Change.Set(node.Engine.Ids.Next(), Text) with { RepeatAge = node.Store.Grace };
         var pushed = await new SequenceWriter(node.Engine)
             .PushAsync(new(Grant.Everything("the test"), FrontEndRules.Default), Key.From("late/"), put);
-        Assert.True(pushed.Value is WriteResult.Unknown { IsForgotten: true }, $"{pushed.Value}");
+        Assert.True(pushed.Value is Outcome.Unknown { IsForgotten: true }, $"{pushed.Value}");
     }
 }

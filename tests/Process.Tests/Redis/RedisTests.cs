@@ -140,11 +140,11 @@ public sealed class RedisTests(ITestOutputHelper output) : ClusterTest(output)
     {
         if (reply.StartsWith("-TRYAGAIN", StringComparison.Ordinal)) return null;
         if (reply == RespClient.Closed || reply.StartsWith("-UNKNOWN", StringComparison.Ordinal))
-            return isRead ? null : new(OperationKind.Increment, invoked, long.MaxValue, Outcome.Unknown, By: 1);
+            return isRead ? null : new(OperationKind.Increment, invoked, long.MaxValue, Ending.Unknown, By: 1);
         var count = reply == "$-1" ? 0 : int.Parse(reply.Split(' ', ':')[^1]);
-        var seen = count == 0 ? Outcome.Absent : Outcome.Found;
+        var seen = count == 0 ? Ending.Absent : Ending.Found;
         return isRead
             ? new(OperationKind.Get, invoked, returned, seen, default, count, count)
-            : new(OperationKind.Increment, invoked, returned, Outcome.Committed, default, count, count, count == 1, 1);
+            : new(OperationKind.Increment, invoked, returned, Ending.Committed, default, count, count, count == 1, 1);
     }
 }

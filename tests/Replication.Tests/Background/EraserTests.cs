@@ -101,7 +101,7 @@ public sealed class EraserTests : IDisposable
         var key = await DeletedAsync();
         var before = _three.Row(0, key)!.Entry!.Revision;
         await WalkAfterGraceAsync();
-        var created = Assert.IsType<WriteResult.Committed>(await _three.SetAsync(key));
+        var created = Assert.IsType<Outcome.Committed>(await _three.SetAsync(key));
         Assert.True(created.Revision > before);
         Assert.True(created.Created);
     }

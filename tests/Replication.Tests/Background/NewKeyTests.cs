@@ -20,7 +20,7 @@ public sealed class NewKeyTests : IDisposable
     [Fact]
     public async Task A_new_key_begins_without_a_prepare()
     {
-        Assert.IsType<WriteResult.Committed>(await _three.SetAsync(Mine));
+        Assert.IsType<Outcome.Committed>(await _three.SetAsync(Mine));
         await Poll.UntilAsync("the own replica has stored it", () => _three.Row(0, Mine) is not null);
         Assert.True(_three.Row(0, Mine)!.Accepted.IsClaimed);
     }
@@ -32,7 +32,7 @@ public sealed class NewKeyTests : IDisposable
         var higher = new Request.PrepareShare(_three.Epoch, new(99, new(1), 1, 0), Voters);
         await _three.HandleAsync(2, higher);
         _three.Delay(2);
-        Assert.IsType<WriteResult.Committed>(await _three.SetAsync(Mine));
+        Assert.IsType<Outcome.Committed>(await _three.SetAsync(Mine));
         Assert.False(_three.Cluster.Share!.IsDoubted);
         _three.Mend(2);
         await Poll.UntilAsync("the share term is doubted", () => _three.Cluster.Share.IsDoubted);

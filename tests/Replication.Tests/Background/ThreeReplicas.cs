@@ -76,10 +76,10 @@ internal sealed class ThreeReplicas : ITermSource, INodeState, IDisposable
 
     public Register? Row(int replica, Key key) => _links[replica].Replica.Store.Read(key);
 
-    public Task<WriteResult> SetAsync(Key key) => Change(key, OrleansKv.Change.Set(
+    public Task<Outcome> SetAsync(Key key) => Change(key, OrleansKv.Change.Set(
         Cluster.Ids.Next(), new(new byte[] { 1 }, Value.Binary)));
 
-    public Task<WriteResult> DeleteAsync(Key key) => Change(key, OrleansKv.Change.Delete(Cluster.Ids.Next()));
+    public Task<Outcome> DeleteAsync(Key key) => Change(key, OrleansKv.Change.Delete(Cluster.Ids.Next()));
 
     /// <summary>Waits until all replicas that are not cut hold what was chosen last.</summary>
     public async Task ConvergeAsync(Key key)
@@ -99,7 +99,7 @@ internal sealed class ThreeReplicas : ITermSource, INodeState, IDisposable
         foreach (var link in _links) link.Replica.Dispose();
     }
 
-    private Task<WriteResult> Change(Key key, Change change) =>
+    private Task<Outcome> Change(Key key, Change change) =>
         Store.ChangeAsync(key, change, Cluster.Clock.Deadline);
 
     private sealed class Link(NodeId node) : IReplicaLink

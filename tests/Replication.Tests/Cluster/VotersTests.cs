@@ -140,7 +140,7 @@ public sealed class VotersTests : IDisposable
         var change = OrleansKv.Change.Delete(new(1, 2));
         var written = Assert.IsType<PeerReply.Written>(
             Ask(new PeerRequest.Forward(Key.From("k"), new Dispatch(change), 1)));
-        Assert.IsType<WriteResult.NotApplied>(written.Result);
+        Assert.IsType<Outcome.NotApplied>(written.Result);
         var shown = Assert.IsType<PeerReply.ReadDone>(
             Ask(new PeerRequest.Forward(Key.From("k"), null, 1)));
         Assert.IsType<ReadResult.Unavailable>(shown.Result);

@@ -78,11 +78,11 @@ public sealed class ForgedNumberTests
                 "all are in one epoch", () => cluster.Hosts.Values.DistinctBy(h => h.Cluster.Terms.Epoch).Count() == 1);
             foreach (var key in new[] { "k", $"new-{node}" })
             {
-                Assert.IsType<WriteResult.Committed>(await cluster.SetAsync(node, key, node));
+                Assert.IsType<Outcome.Committed>(await cluster.SetAsync(node, key, node));
                 Assert.Equal(node, await cluster.GetAsync("B", key));
             }
             var clear = cluster[node].Store.ClearAsync(0, CancellationToken.None);
-            Assert.IsType<WriteResult.Committed>(await clear.AsTask().Soon());
+            Assert.IsType<Outcome.Committed>(await clear.AsTask().Soon());
         }
         Assert.Empty(cluster.Fatal);
     }

@@ -23,7 +23,7 @@ public sealed class FuzzedPeerTests
         if (forger is not null) await forger.DisposeAsync();
         foreach (var node in cluster.Hosts.Keys)
         {
-            Assert.IsType<WriteResult.Committed>(await cluster.SetAsync(node, "after", node));
+            Assert.IsType<Outcome.Committed>(await cluster.SetAsync(node, "after", node));
             foreach (var reader in cluster.Hosts.Keys) Assert.Equal(node, await cluster.GetAsync(reader, "after"));
         }
         Assert.Empty(cluster.Fatal);

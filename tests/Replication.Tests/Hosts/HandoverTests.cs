@@ -25,7 +25,7 @@ public sealed class HandoverTests
         Assert.False(cluster["C"].IsReady);
         Assert.Equal("C is stopping", cluster["C"].Status.Problem);
         Assert.Equal("stopping", cluster["C"].Status.ProblemCode);
-        Assert.IsType<WriteResult.Committed>(await cluster.SetAsync("C", "k", "v"));
+        Assert.IsType<Outcome.Committed>(await cluster.SetAsync("C", "k", "v"));
         Assert.Equal("v", await cluster.GetAsync("C", "k"));
 
         await cluster.StopAsync("C");
@@ -47,7 +47,7 @@ public sealed class HandoverTests
 
         disk.Block();
         foreach (var (at, i) in Names.Select((name, i) => (name, i + 1)))
-            Assert.IsType<WriteResult.Committed>(await cluster.SetAsync(at, "k", $"{i}"));
+            Assert.IsType<Outcome.Committed>(await cluster.SetAsync(at, "k", $"{i}"));
         await Poll.UntilAsync(
             "all know that C's disk hangs", () => Names.All(name => cluster[name].Owners.Yielding.Contains(Node("C"))));
         Assert.False(cluster["C"].IsReady);
@@ -55,7 +55,7 @@ public sealed class HandoverTests
         Assert.Equal("disk-hangs", cluster["C"].Status.ProblemCode);
         foreach (var at in Names)
         {
-            Assert.IsType<WriteResult.Committed>(await cluster.SetAsync(at, "k", at));
+            Assert.IsType<Outcome.Committed>(await cluster.SetAsync(at, "k", at));
             foreach (var reader in Names) Assert.Equal(at, await cluster.GetAsync(reader, "k"));
         }
 
@@ -83,11 +83,11 @@ public sealed class HandoverTests
             "A says why it is not ready", () => cluster["A"].Status.Problem is
                 "A reaches a majority of A,B,C, but too few of them have a vote yet");
         Assert.False(cluster["A"].IsReady);
-        Assert.IsNotType<WriteResult.Committed>(await cluster.SetAsync("A", "k", "v"));
+        Assert.IsNotType<Outcome.Committed>(await cluster.SetAsync("A", "k", "v"));
 
         await cluster.StartAsync("C");
         await Poll.UntilAsync("A is ready", () => cluster["A"].IsReady);
-        await Poll.UntilAsync("A commits", async () => await cluster.SetAsync("A", "k", "v") is WriteResult.Committed);
+        await Poll.UntilAsync("A commits", async () => await cluster.SetAsync("A", "k", "v") is Outcome.Committed);
     }
 
     private static NodeId Node(string name) => NodeId.Parse(name);

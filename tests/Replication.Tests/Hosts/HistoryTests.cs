@@ -51,7 +51,7 @@ public sealed class HistoryTests : IAsyncLifetime
         await KeepAsync(Admin, "a/");
         Assert.Empty((await _engine.ListPoliciesAsync(tenant, default)).Value);
         Assert.Single((await _engine.ListPoliciesAsync(Caller(Role.Read, "a/team/"), default)).Value);
-        Assert.IsType<WriteResult.ConditionFailed>((await _engine.EndPolicyAsync(Admin, "a", default)).Value);
+        Assert.IsType<Outcome.ConditionFailed>((await _engine.EndPolicyAsync(Admin, "a", default)).Value);
         await _engine.PurgeHistoriesAsync(Shop, "a/", null, default);
         Assert.Equal(
             ["keep the history of prefix=a%2F count=5", "end the history of prefix=a",
@@ -160,7 +160,7 @@ public sealed class HistoryTests : IAsyncLifetime
 
         var plan = new TransactionPlan(keys, new HashSet<int> { 0 }, (_, _) => new(TransactionDecision.None));
         var refused = (await _engine.TransactAsync(Admin, plan, default)).Value;
-        Assert.Contains("histories", Assert.IsType<WriteResult.TooLong>(refused).Reason);
+        Assert.Contains("histories", Assert.IsType<Outcome.TooLong>(refused).Reason);
         Assert.Equal(20, (await _engine.ReadTogetherAsync(Admin, keys, default)).Value.Count);
         Assert.Equal(0, locks);
     }
@@ -181,10 +181,10 @@ public sealed class HistoryTests : IAsyncLifetime
 
         var waiting = host.Proposers.ProposeAsync(Key.From(keys[4]), null, host.Cluster.Clock.Deadline);
         var late = await host.Proposers.ProposeAsync(Key.From(keys[5]), null, host.Cluster.Clock.DeadlineIn(9)!.Value);
-        Assert.Contains("large values or histories", Assert.IsType<WriteResult.NotApplied>(late.Result).Reason);
+        Assert.Contains("large values or histories", Assert.IsType<Outcome.NotApplied>(late.Result).Reason);
         result.SetResult(default);
         await Task.WhenAll(holders).Soon();
-        Assert.IsType<WriteResult.Committed>((await waiting.Soon()).Result);
+        Assert.IsType<Outcome.Committed>((await waiting.Soon()).Result);
     }
 
     [Theory, Trait("Tier", "2"), InlineData(false), InlineData(true)]
@@ -227,7 +227,7 @@ public sealed class HistoryTests : IAsyncLifetime
         var writing = Task.WhenAll(Enumerable.Range(0, 6).Select(async _ =>
         {
             for (var i = 0; i < Changes / 6; i++)
-                Assert.IsType<WriteResult.Committed>(
+                Assert.IsType<Outcome.Committed>(
                     (await _engine.ChangeAsync(Admin, key, Change.Increment(default, 1), default)).Value);
         }));
         await ReceiveAsync("B", Changes / 3).Soon();
@@ -253,7 +253,7 @@ public sealed class HistoryTests : IAsyncLifetime
         new(host.Store, host.Watches, host.Ids, new(), host.Cluster.StoreTime, audit: _audit);
 
     private async Task KeepAsync(Caller caller, string prefix, int count = 5) =>
-        Assert.IsType<WriteResult.Committed>((await _engine.SetPolicyAsync(caller, new(prefix, count), default)).Value);
+        Assert.IsType<Outcome.Committed>((await _engine.SetPolicyAsync(caller, new(prefix, count), default)).Value);
 
     private async Task PutAsync(Caller caller, string key, params string?[] texts)
     {
@@ -261,7 +261,7 @@ public sealed class HistoryTests : IAsyncLifetime
         {
             var change = new Change(default, text is null ? null : Bench.Text(text), default);
             var result = await _engine.ChangeAsync(caller, Key.From(key), change, default);
-            Assert.IsType<WriteResult.Committed>(result.Value);
+            Assert.IsType<Outcome.Committed>(result.Value);
         }
     }
 

@@ -111,7 +111,7 @@ internal sealed class HostCluster : IAsyncDisposable
         state: () => string.Join('\n', names.Select(name => Describe(this[name]))) + string.Join('\n', Fatal));
 
     /// <param name="ttl">Milliseconds until the value expires; 0 never.</param>
-    public async Task<WriteResult> SetAsync(string at, string key, string text, int ttl = 0)
+    public async Task<Outcome> SetAsync(string at, string key, string text, int ttl = 0)
     {
         var store = this[at].Store;
         var expiresAt = ttl == 0 ? 0 : this[at].Cluster.StoreTime.OwnUnixNow + ttl;
@@ -119,7 +119,7 @@ internal sealed class HostCluster : IAsyncDisposable
         return await store.ChangeAsync(Key.From(key), change, CancellationToken.None).AsTask().Soon();
     }
 
-    public async Task<WriteResult> DeleteAsync(string at, string key) => await this[at].Store
+    public async Task<Outcome> DeleteAsync(string at, string key) => await this[at].Store
         .ChangeAsync(Key.From(key), Change.Delete(this[at].Ids.Next()), CancellationToken.None)
         .AsTask().Soon();
 

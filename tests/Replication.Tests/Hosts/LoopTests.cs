@@ -160,7 +160,7 @@ public sealed class LoopTests
         bench.Links[0].Instead = _ => failures.Count == 0 ? throw new InsufficientMemoryException() : null;
 
         var proposed = await bench.PassUntilAsync(proposer.ProposeAsync(bench.Set("a"), cluster.Clock.Deadline), 100);
-        Assert.IsType<WriteResult.Committed>(proposed.Result);
+        Assert.IsType<Outcome.Committed>(proposed.Result);
         Assert.Single(failures);
     }
 

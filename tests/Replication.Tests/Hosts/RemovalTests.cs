@@ -26,7 +26,7 @@ public sealed class RemovalTests
         await Poll.UntilAsync("all know it", () => c.IsRemoved && a.Voters is { Current.Count: 2, Next.IsEmpty: true });
         Assert.StartsWith("C has no vote: it was removed", c.Status.Problem, StringComparison.Ordinal);
         Assert.Equal("no-vote", (c.Status with { Problem = "reworded" }).ProblemCode);
-        Assert.IsType<WriteResult.NotApplied>(await cluster.SetAsync("C", "k", "w"));
+        Assert.IsType<Outcome.NotApplied>(await cluster.SetAsync("C", "k", "w"));
         Assert.Null(a.SetNodes(without));
         await cluster.ReadyAsync("A", "B");
         Assert.Equal("v", await cluster.GetAsync("B", "k"));

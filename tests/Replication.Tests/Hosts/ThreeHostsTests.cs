@@ -13,7 +13,7 @@ public sealed class ThreeHostsTests
         Assert.Single(cluster.Hosts.Values.Select(host => host.Status.ClusterId).Distinct());
         foreach (var at in new[] { "A", "B", "C" })
         {
-            Assert.IsType<WriteResult.Committed>(await cluster.SetAsync(at, $"by-{at}", at));
+            Assert.IsType<Outcome.Committed>(await cluster.SetAsync(at, $"by-{at}", at));
             foreach (var reader in new[] { "A", "B", "C" })
                 Assert.Equal(at, await cluster.GetAsync(reader, $"by-{at}"));
         }
@@ -34,7 +34,7 @@ public sealed class ThreeHostsTests
 
         async Task WriteAsync(string key, int ttl)
         {
-            Assert.IsType<WriteResult.Committed>(await cluster.SetAsync("A", key, "v", ttl));
+            Assert.IsType<Outcome.Committed>(await cluster.SetAsync("A", key, "v", ttl));
             await Poll.UntilAsync("B has stored it", () => host.Replica.ReadLocal(Key.From(key)) is not null);
         }
     }
@@ -51,14 +51,14 @@ public sealed class ThreeHostsTests
         var puts = await Task.WhenAll(Enumerable.Range(0, Puts).Select(_ => cluster.SetAsync("A", "k", "v", ttl: 1)));
 
         // Each expiry takes a revision.
-        Assert.InRange(puts.Max(put => Assert.IsType<WriteResult.Committed>(put).Revision), Puts, Puts * 3 / 2);
+        Assert.InRange(puts.Max(put => Assert.IsType<Outcome.Committed>(put).Revision), Puts, Puts * 3 / 2);
     }
 
     [Fact]
     public async Task A_cluster_of_one_serves_by_itself()
     {
         await using var cluster = await HostCluster.FormedAsync("A");
-        Assert.IsType<WriteResult.Committed>(await cluster.SetAsync("A", "k", "v"));
+        Assert.IsType<Outcome.Committed>(await cluster.SetAsync("A", "k", "v"));
         Assert.Equal("v", await cluster.GetAsync("A", "k"));
     }
 
@@ -68,7 +68,7 @@ public sealed class ThreeHostsTests
         await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         for (var i = 0; i < 100; i++) await cluster.SetAsync("A", $"before-{i}", "x");
         await cluster.StopAsync("C");
-        Assert.IsType<WriteResult.Committed>(
+        Assert.IsType<Outcome.Committed>(
             await cluster["A"].Store.ClearAsync(0, CancellationToken.None).AsTask().Soon());
         foreach (var part in Enumerable.Range(0, 3000).Chunk(100))
             AllCommitted(await Task.WhenAll(
@@ -82,8 +82,8 @@ public sealed class ThreeHostsTests
                 i % 10 == 0 ? null : $"{i}", await cluster.GetAsync("C", $"k{i}", Consistency.Local));
         Assert.Null(await cluster.GetAsync("C", "before-1", Consistency.Local));
 
-        static void AllCommitted(WriteResult[] results) =>
-            Assert.All(results, result => Assert.IsType<WriteResult.Committed>(result));
+        static void AllCommitted(Outcome[] results) =>
+            Assert.All(results, result => Assert.IsType<Outcome.Committed>(result));
     }
 
     /// <remarks>docs/internals/protocol/deletion.md, rule R24.</remarks>
@@ -92,19 +92,19 @@ public sealed class ThreeHostsTests
     {
         await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         await cluster.SetAsync("A", "before", "x");
-        var begun = Assert.IsType<WriteResult.Committed>(
+        var begun = Assert.IsType<Outcome.Committed>(
             await cluster["A"].Store.BeginClearAsync(CancellationToken.None).Soon());
         Assert.Equal("x", await cluster.GetAsync("B", "before"));
-        Assert.IsType<WriteResult.Committed>(await ClearAsync("B", begun.Revision));
+        Assert.IsType<Outcome.Committed>(await ClearAsync("B", begun.Revision));
         Assert.Null(await cluster.GetAsync("A", "before"));
         await Poll.UntilAsync("C knows the clear", () => cluster["C"].Cluster.Terms.Epoch > 1);
         await cluster.SetAsync("C", "after", "y");
         foreach (var at in new[] { "A", "B", "C" })
-            Assert.Equal(new WriteResult.Committed(begun.Revision + 1, false), await ClearAsync(at, begun.Revision));
+            Assert.Equal(new Outcome.Committed(begun.Revision + 1, false), await ClearAsync(at, begun.Revision));
         Assert.Equal("y", await cluster.GetAsync("A", "after"));
-        Assert.IsType<WriteResult.NotApplied>(await ClearAsync("A", long.MaxValue));
+        Assert.IsType<Outcome.NotApplied>(await ClearAsync("A", long.MaxValue));
 
-        Task<WriteResult> ClearAsync(string at, long epoch) =>
+        Task<Outcome> ClearAsync(string at, long epoch) =>
             cluster[at].Store.ClearEpochAsync(epoch, CancellationToken.None).AsTask().Soon();
     }
 
@@ -114,7 +114,7 @@ public sealed class ThreeHostsTests
     {
         await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         await BeginsWithAnAcceptAsync("before");
-        Assert.IsType<WriteResult.Committed>(
+        Assert.IsType<Outcome.Committed>(
             await cluster["B"].Store.ClearAsync(0, CancellationToken.None).AsTask().Soon());
         // A change that meets a clear has an unknown outcome.
         await Poll.UntilAsync("A knows of the clear", () => cluster["A"].Cluster.Terms.Epoch > 1);
@@ -128,7 +128,7 @@ public sealed class ThreeHostsTests
             {
                 var prepared = Prepares();
                 Assert.True(keys.MoveNext());
-                Assert.IsType<WriteResult.Committed>(await cluster.SetAsync("A", keys.Current, "v"));
+                Assert.IsType<Outcome.Committed>(await cluster.SetAsync("A", keys.Current, "v"));
                 Assert.Equal("v", await cluster.GetAsync("C", keys.Current));
                 return Prepares() == prepared;
             });
@@ -147,7 +147,7 @@ public sealed class ThreeHostsTests
         foreach (var key in new[] { "deleted", "held" }) await cluster.SetAsync("A", key, "v");
         await cluster.DeleteAsync("A", "deleted");
         await cluster.StopAsync("C");
-        Assert.IsType<WriteResult.Committed>(
+        Assert.IsType<Outcome.Committed>(
             await cluster["A"].Store.ClearAsync(Floor, CancellationToken.None).AsTask().Soon());
         await cluster.StopAsync("A");
         await cluster.StartAsync("C");
@@ -155,7 +155,7 @@ public sealed class ThreeHostsTests
         foreach (var (node, key) in new[] { ("C", "deleted"), ("C", "held"), ("B", "new") })
         {
             // If catch-up repairs the key first, its blank takes one revision.
-            var put = Assert.IsType<WriteResult.Committed>(await cluster.SetAsync(node, key, "w"));
+            var put = Assert.IsType<Outcome.Committed>(await cluster.SetAsync(node, key, "w"));
             Assert.InRange(put.Revision, Floor + 1, Floor + 2);
             Assert.True(put.Created);
         }
@@ -174,14 +174,14 @@ public sealed class ThreeHostsTests
     {
         await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         await cluster.StopAsync("C");
-        Assert.IsType<WriteResult.Committed>(await cluster.SetAsync("A", "k", "v"));
+        Assert.IsType<Outcome.Committed>(await cluster.SetAsync("A", "k", "v"));
         await cluster.StopAsync("B");
         var write = await cluster.SetAsync("A", "k", "w");
-        Assert.True(write is WriteResult.NotApplied or WriteResult.Unknown, write.ToString());
+        Assert.True(write is Outcome.NotApplied or Outcome.Unknown, write.ToString());
         await cluster.StartAsync("B");
         await cluster.ReadyAsync("A", "B");
         Assert.True(await cluster.GetAsync("B", "k") is "v" or "w");
-        Assert.IsType<WriteResult.Committed>(await cluster.SetAsync("B", "k", "x"));
+        Assert.IsType<Outcome.Committed>(await cluster.SetAsync("B", "k", "x"));
     }
 
     [Fact]
@@ -194,15 +194,15 @@ public sealed class ThreeHostsTests
         await cluster.StartAsync("C");
         await Poll.UntilAsync("C learns that it has no vote", () => cluster["C"].NoVoteReason is not null);
         Assert.False(cluster["C"].IsReady);
-        Assert.IsType<WriteResult.NotApplied>(await cluster.SetAsync("C", "k", "w"));
-        Assert.IsType<WriteResult.NotApplied>(
+        Assert.IsType<Outcome.NotApplied>(await cluster.SetAsync("C", "k", "w"));
+        Assert.IsType<Outcome.NotApplied>(
             await cluster["C"].Store.ClearAsync(0, CancellationToken.None).AsTask().Soon());
         await Poll.UntilAsync(
             "C reaches both", () => cluster["C"].Status.Nodes.Count(n => n.State is "up" or "not a voter") == 2);
         Assert.Equal("v", await cluster.GetAsync("C", "k"));
         await cluster.StopAsync("B");
         var write = await cluster.SetAsync("A", "k", "w");
-        Assert.True(write is WriteResult.NotApplied or WriteResult.Unknown, write.ToString());
+        Assert.True(write is Outcome.NotApplied or Outcome.Unknown, write.ToString());
         Assert.Equal(0, cluster.Disks["C"].LastChange);
         Assert.Null(cluster.Disks["C"].Configuration);
         Assert.Equal(ReplicaState.Initial, cluster.Disks["C"].State);
@@ -222,7 +222,7 @@ public sealed class ThreeHostsTests
             "the change ends", () => cluster.Disks.Values.All(disk => disk.Configuration!.ConfigurationEpoch == 3));
         await cluster.StopAsync("A");
         for (var i = 0; i < 20; i++) Assert.Equal($"{i}", await cluster.GetAsync("C", $"k{i}"));
-        Assert.IsType<WriteResult.Committed>(await cluster.SetAsync("C", "k0", "new"));
+        Assert.IsType<Outcome.Committed>(await cluster.SetAsync("C", "k0", "new"));
         await cluster.StartAsync("A");
         await cluster.StopAsync("B");
         await cluster.ReadyAsync("A", "C");
@@ -264,7 +264,7 @@ public sealed class ThreeHostsTests
         await Poll.UntilAsync("they know each other", () =>
             (hellos.AnsweredBy("A") >= 6 && hellos.AnsweredBy("B") >= 6)
             || cluster.Disks.Values.Any(disk => disk.Configuration is not null));
-        Assert.IsType<WriteResult.NotApplied>(await cluster.SetAsync("B", "k", "v"));
+        Assert.IsType<Outcome.NotApplied>(await cluster.SetAsync("B", "k", "v"));
         Assert.Null(cluster.Disks["A"].Configuration);
         Assert.Null(cluster.Disks["B"].Configuration);
         Assert.Contains("only in memory", cluster["A"].Status.Problem, StringComparison.Ordinal);
@@ -281,7 +281,7 @@ public sealed class ThreeHostsTests
             await cluster.StartAsync("B");
             await cluster.ReadyAsync("A", "B");
             var write = await cluster.SetAsync("B", "k", $"{turn}");
-            Assert.Equal(new WriteResult.Committed(turn + 1, turn == 0), write);
+            Assert.Equal(new Outcome.Committed(turn + 1, turn == 0), write);
         }
     }
 
@@ -309,7 +309,7 @@ public sealed class ThreeHostsTests
                 id, 1, [new(a, cluster.Disks["A"].Identity.DiskId), new(b, id)]),
         });
         await cluster.StartAsync("A");
-        Assert.IsType<WriteResult.NotApplied>(await cluster.SetAsync("A", "k", "v"));
+        Assert.IsType<Outcome.NotApplied>(await cluster.SetAsync("A", "k", "v"));
         Assert.Contains("no address for the voter B", cluster["A"].Status.Problem, StringComparison.Ordinal);
     }
 

@@ -186,10 +186,10 @@ public sealed class KeyListerTests
                 : new ReadResult.Absent());
         }
 
-        public ValueTask<WriteResult> ChangeAsync(Key key, Change change, CancellationToken cancellation) =>
+        public ValueTask<Outcome> ChangeAsync(Key key, Change change, CancellationToken cancellation) =>
             throw new NotSupportedException();
 
-        public ValueTask<WriteResult> ClearAsync(long revisionFloor, CancellationToken cancellation) =>
+        public ValueTask<Outcome> ClearAsync(long revisionFloor, CancellationToken cancellation) =>
             throw new NotSupportedException();
 
         public ValueTask<ListResult> ListAsync(ListQuery query, CancellationToken cancellation) =>

@@ -59,7 +59,7 @@ public sealed class QueueTests : IAsyncLifetime
             {
                 Interlocked.Increment(ref attempts);
                 var delete = Change.Delete(host.Ids.Next(), entry.Revision);
-                if (await host.Store.ChangeAsync(key, delete, default) is WriteResult.Committed) taken.Add(key.Text);
+                if (await host.Store.ChangeAsync(key, delete, default) is Outcome.Committed) taken.Add(key.Text);
             }
         })));
         Assert.Equal(Enumerable.Range(0, Entries).Select(Name), taken.Order(StringComparer.Ordinal));
@@ -85,9 +85,9 @@ public sealed class QueueTests : IAsyncLifetime
         return page.Keys.SingleOrDefault();
     }
 
-    private static async Task EachAsync(IEnumerable<int> numbers, Func<int, Task<WriteResult>> change)
+    private static async Task EachAsync(IEnumerable<int> numbers, Func<int, Task<Outcome>> change)
     {
         foreach (var chunk in numbers.Chunk(100))
-            Assert.All(await Task.WhenAll(chunk.Select(change)), one => Assert.IsType<WriteResult.Committed>(one));
+            Assert.All(await Task.WhenAll(chunk.Select(change)), one => Assert.IsType<Outcome.Committed>(one));
     }
 }

@@ -22,7 +22,7 @@ public sealed class ApplicationKeysTests : IAsyncLifetime
         await using var ordinary = await Follower.StartAsync(_cluster["B"]);
         await SetAsync("shop", "a");
         await own.SeesAsync("_/apps/shop/a=v");
-        Assert.IsType<WriteResult.Committed>(await _cluster["A"].Store.ClearAsync(0, default).AsTask().Soon());
+        Assert.IsType<Outcome.Committed>(await _cluster["A"].Store.ClearAsync(0, default).AsTask().Soon());
         await SetAsync("bank", "b");
         await SetAsync("shop", "c");
         await _cluster.SetAsync("A", "last", "v");
@@ -49,15 +49,15 @@ public sealed class ApplicationKeysTests : IAsyncLifetime
         await Poll.UntilAsync("all know it", () =>
             _cluster.Hosts.Values.All(host => host.Cluster.Refusals.NoRoom is not null));
         var (key, ids) = (KeyOf("shop", "k"), _cluster["A"].Ids);
-        Assert.IsNotType<WriteResult.Committed>(
+        Assert.IsNotType<Outcome.Committed>(
             await _cluster["A"].Store.ChangeAsync(key, Change.Set(ids.Next(), Bench.Text("w")), default));
-        Assert.IsType<WriteResult.Committed>(
+        Assert.IsType<Outcome.Committed>(
             await _cluster["A"].Store.ChangeAsync(key, Change.Delete(ids.Next()), default));
     }
 
     private static Key KeyOf(string application, string key) => Applications.Stored(application, Key.From(key));
 
-    private async Task SetAsync(string name, string key) => Assert.IsType<WriteResult.Committed>(
+    private async Task SetAsync(string name, string key) => Assert.IsType<Outcome.Committed>(
         await _cluster["A"].Store.ChangeAsync(
             KeyOf(name, key), Change.Set(_cluster["A"].Ids.Next(), Bench.Text("v")), default).AsTask().Soon());
 }

@@ -40,7 +40,7 @@ public sealed class ChangeDispatcherTests : IAsyncLifetime
         var changing = IncrementAsync(at);
         await FirstAttemptAsync();
         await _cluster.StopAsync("B");
-        Assert.Equal(1, Assert.IsType<WriteResult.Committed>(await changing).Number);
+        Assert.Equal(1, Assert.IsType<Outcome.Committed>(await changing).Number);
     }
 
     [Theory]
@@ -50,10 +50,10 @@ public sealed class ChangeDispatcherTests : IAsyncLifetime
     {
         var changing = IncrementAsync(at);
         var first = await FirstAttemptAsync();
-        _grains.Answer.SetResult(new WriteResult.Unknown("No majority answered."));
-        Assert.Equal(1, Assert.IsType<WriteResult.Committed>(await changing).Number);
+        _grains.Answer.SetResult(new Outcome.Unknown("No majority answered."));
+        Assert.Equal(1, Assert.IsType<Outcome.Committed>(await changing).Number);
         await OthersAsync(40);
-        Assert.IsType<WriteResult.NotApplied>(await ProposeAtOwnerAsync(first));
+        Assert.IsType<Outcome.NotApplied>(await ProposeAtOwnerAsync(first));
         Assert.Equal("41", await _cluster.GetAsync("C", K.Text));
     }
 
@@ -77,9 +77,9 @@ public sealed class ChangeDispatcherTests : IAsyncLifetime
         var changing = IncrementAsync("A");
         await FirstAttemptAsync();
         await OthersAsync(100);
-        _grains.Answer.SetResult(new WriteResult.Unknown("The owner is stopping."));
+        _grains.Answer.SetResult(new Outcome.Unknown("The owner is stopping."));
         await _cluster.StopAsync("B");
-        Assert.Equal(101, Assert.IsType<WriteResult.Committed>(await changing).Number);
+        Assert.Equal(101, Assert.IsType<Outcome.Committed>(await changing).Number);
     }
 
     [Fact]
@@ -87,9 +87,9 @@ public sealed class ChangeDispatcherTests : IAsyncLifetime
     {
         var changing = IncrementAsync("A");
         await ProposeAtOwnerAsync(await FirstAttemptAsync());
-        Assert.IsType<WriteResult.Committed>(await _cluster["C"].Store.ClearAsync(0, CancellationToken.None));
-        _grains.Answer.SetResult(new WriteResult.Unknown("No majority answered."));
-        Assert.True(Assert.IsType<WriteResult.Unknown>(await changing).IsForgotten);
+        Assert.IsType<Outcome.Committed>(await _cluster["C"].Store.ClearAsync(0, CancellationToken.None));
+        _grains.Answer.SetResult(new Outcome.Unknown("No majority answered."));
+        Assert.True(Assert.IsType<Outcome.Unknown>(await changing).IsForgotten);
         Assert.Null(await _cluster.GetAsync("C", K.Text));
     }
 
@@ -98,13 +98,13 @@ public sealed class ChangeDispatcherTests : IAsyncLifetime
     {
         _grains.Works = true;
         _cluster["A"].Cluster.Terms.Observe(new(10 * ChangeDispatcher.Reach, NodeId.Parse("C"), 1, 0));
-        Assert.Equal(1, Assert.IsType<WriteResult.Committed>(await IncrementAsync("A")).Number);
-        Assert.Equal(2, Assert.IsType<WriteResult.Committed>(await IncrementAsync("B")).Number);
+        Assert.Equal(1, Assert.IsType<Outcome.Committed>(await IncrementAsync("A")).Number);
+        Assert.Equal(2, Assert.IsType<Outcome.Committed>(await IncrementAsync("B")).Number);
     }
 
     private Change Increment(string at) => Change.Increment(_cluster[at].Ids.Next(), 1);
 
-    private Task<WriteResult> IncrementAsync(string at) =>
+    private Task<Outcome> IncrementAsync(string at) =>
         _cluster[at].Store.ChangeAsync(K, Increment(at), CancellationToken.None).AsTask().Soon();
 
     /// <summary>The grain keeps this one, and lets all later ones through.</summary>
@@ -116,7 +116,7 @@ public sealed class ChangeDispatcherTests : IAsyncLifetime
         return new(attempt.Change, attempt.Fence);
     }
 
-    private Task<WriteResult> ProposeAtOwnerAsync(Dispatch dispatch) =>
+    private Task<Outcome> ProposeAtOwnerAsync(Dispatch dispatch) =>
         new KeyOperations(_cluster["B"].Cluster, _direct)
             .RunAsync(K, dispatch, _cluster["B"].Cluster.Clock.Deadline).Soon();
 
@@ -124,6 +124,6 @@ public sealed class ChangeDispatcherTests : IAsyncLifetime
     {
         var results = await Task.WhenAll(
             Enumerable.Range(0, count).Select(_ => ProposeAtOwnerAsync(new(Increment("B")))));
-        Assert.All(results, result => Assert.IsType<WriteResult.Committed>(result));
+        Assert.All(results, result => Assert.IsType<Outcome.Committed>(result));
     }
 }

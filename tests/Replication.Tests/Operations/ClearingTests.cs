@@ -14,7 +14,7 @@ public sealed class ClearingTests
     public async Task A_clear_installs_the_epoch_after_the_highest_at_a_majority()
     {
         _bench.Links[1].Store.Commit(new() { State = new(5, default) });
-        Assert.Equal(new WriteResult.Committed(6, false), await RunAsync());
+        Assert.Equal(new Outcome.Committed(6, false), await RunAsync());
         Assert.True(_bench.Links.Count(link => link.Store.State.Epoch == 6) >= 2);
     }
 
@@ -27,7 +27,7 @@ public sealed class ClearingTests
         var raise = ClearTarget.Raise(cluster.Ids.Next(), 3, cluster.StoreTime.OwnUnixNow);
         await other.ProposeAsync(raise, cluster.Clock.Deadline).Soon();
 
-        Assert.IsType<WriteResult.Committed>(await RunAsync());
+        Assert.IsType<Outcome.Committed>(await RunAsync());
         Assert.InRange(_bench.Links.Count(link => link.Store.State.Epoch == 3), 2, 3);
     }
 
@@ -41,7 +41,7 @@ public sealed class ClearingTests
             : null;
         var clearing = RunAsync();
         while (!clearing.IsCompleted && _bench.Cluster.Clock.Now < 2000) _bench.Pass(10);
-        Assert.Equal(new WriteResult.Committed(2, false), await clearing.Soon());
+        Assert.Equal(new Outcome.Committed(2, false), await clearing.Soon());
         Assert.Equal([2], _bench.Links[1].Of<Request.InstallEpoch>().Select(m => m.Epoch).Distinct());
         Assert.Equal(4, _bench.Links[1].Of<Request.InstallEpoch>().Count());
     }
@@ -53,14 +53,14 @@ public sealed class ClearingTests
             ? new PeerReply.Protocol(new Reply.StaleEpoch(9))
             : null;
         _bench.Links[2].IsReachable = false;
-        Assert.Equal(new WriteResult.Committed(2, false), await RunAsync());
+        Assert.Equal(new Outcome.Committed(2, false), await RunAsync());
     }
 
     [Fact]
     public async Task Without_a_majority_to_read_from_nothing_was_applied()
     {
         _bench.Links[1].IsReachable = _bench.Links[2].IsReachable = false;
-        Assert.IsType<WriteResult.NotApplied>(await EndAsync());
+        Assert.IsType<Outcome.NotApplied>(await EndAsync());
         Assert.Equal(1, _bench.Epoch);
     }
 
@@ -70,14 +70,14 @@ public sealed class ClearingTests
         _bench.Links[1].Instead = _bench.Links[2].Instead = request => Is<Request.InstallEpoch>(request)
             ? new PeerReply.Unreachable("lost")
             : null;
-        Assert.IsType<WriteResult.Unknown>(await EndAsync());
+        Assert.IsType<Outcome.Unknown>(await EndAsync());
     }
 
     [Fact]
     public async Task Silent_peers_do_not_make_it_exceed_its_deadline()
     {
         _bench.Links[1].Holds = _bench.Links[2].Holds = true;
-        Assert.IsType<WriteResult.NotApplied>(await EndAsync());
+        Assert.IsType<Outcome.NotApplied>(await EndAsync());
     }
 
     /// <remarks>docs/internals/protocol/deletion.md, rule R42.</remarks>
@@ -91,7 +91,7 @@ public sealed class ClearingTests
                 if (Is<Request.InstallEpoch>(request)) floors.Add(_bench.Links.Count(IsRaised));
                 return null;
             };
-        Assert.Equal(new WriteResult.Committed(2, false), await RunAsync(700));
+        Assert.Equal(new Outcome.Committed(2, false), await RunAsync(700));
         Assert.All(floors, raised => Assert.InRange(raised, 2, 3));
         Assert.NotEmpty(floors);
 
@@ -105,7 +105,7 @@ public sealed class ClearingTests
     {
         _bench.Links[2].IsReachable = false;
         _bench.Links[1].Store.Commit(new() { State = new(5, default) });
-        Assert.Equal(new WriteResult.Committed(6, false), await RunAsync(700));
+        Assert.Equal(new Outcome.Committed(6, false), await RunAsync(700));
         Assert.Empty(_bench.Links.SelectMany(link => link.Of<Request.AskEpoch>()));
     }
 
@@ -123,11 +123,11 @@ public sealed class ClearingTests
 
     private static bool Is<T>(PeerRequest request) => request is PeerRequest.Protocol { Request: T };
 
-    private Task<WriteResult> RunAsync(long floor = 0) =>
+    private Task<Outcome> RunAsync(long floor = 0) =>
         NewClearing().RunAsync(floor, null, _bench.Cluster.Clock.Deadline).Soon();
 
     /// <summary>Lets time pass until it has ended, which it does by its deadline.</summary>
-    private async Task<WriteResult> EndAsync()
+    private async Task<Outcome> EndAsync()
     {
         var deadline = _bench.Cluster.Clock.Deadline;
         var clearing = NewClearing().RunAsync(0, null, deadline);

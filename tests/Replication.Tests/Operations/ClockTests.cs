@@ -31,8 +31,8 @@ public sealed class ClockTests : IDisposable
         await ChangeAsync(Lasting("5", Minute));
         _bench.SetClocks(-2 * Hour, -2 * Hour); // which is the same as A being ahead
         Assert.IsType<ReadResult.Found>(await ReadAsync());
-        Assert.Equal(new WriteResult.ConditionFailed(1), await ChangeAsync(_bench.Set("b", Condition.Absent)));
-        Assert.Equal(new WriteResult.Committed(2, false, 6), await ChangeAsync(Increment()));
+        Assert.Equal(new Outcome.ConditionFailed(1), await ChangeAsync(_bench.Set("b", Condition.Absent)));
+        Assert.Equal(new Outcome.Committed(2, false, 6), await ChangeAsync(Increment()));
     }
 
     [Fact]
@@ -43,7 +43,7 @@ public sealed class ClockTests : IDisposable
         _bench.Pass(Minute - 1);
         Assert.IsType<ReadResult.Found>(await ReadAsync());
         _bench.Pass(1);
-        Assert.Equal(new WriteResult.Committed(3, true, 1), await ChangeAsync(Increment()));
+        Assert.Equal(new Outcome.Committed(3, true, 1), await ChangeAsync(Increment()));
     }
 
     [Theory]
@@ -73,7 +73,7 @@ public sealed class ClockTests : IDisposable
         Assert.False(change.IsCompleted);
         _bench.SetClocks(0, null);
         _bench.Pass(50);
-        Assert.IsType<WriteResult.Committed>(await change.Soon());
+        Assert.IsType<Outcome.Committed>(await change.Soon());
     }
 
     [Fact]
@@ -93,7 +93,7 @@ public sealed class ClockTests : IDisposable
         {
             var changing = _operations.ChangeAsync(K, change, _bench.Cluster.Clock.Deadline);
             _bench.Pass(_bench.Cluster.Timing.Operation);
-            var refusal = Assert.IsType<WriteResult.NotApplied>(await _bench.PassUntilAsync(changing));
+            var refusal = Assert.IsType<Outcome.NotApplied>(await _bench.PassUntilAsync(changing));
             Assert.Contains("clocks", refusal.Reason);
         }
         Assert.IsType<ReadResult.Absent>(await _operations.ReadByProposingAsync(K, _bench.Cluster.Clock.Deadline));
@@ -103,7 +103,7 @@ public sealed class ClockTests : IDisposable
 
     private Change Increment() => Change.Increment(_bench.Cluster.Ids.Next(), 1);
 
-    private Task<WriteResult> ChangeAsync(Change change) =>
+    private Task<Outcome> ChangeAsync(Change change) =>
         _operations.ChangeAsync(K, change, _bench.Cluster.Clock.Deadline).Soon();
 
     private Task<ReadResult> ReadAsync() => _operations.ReadByProposingAsync(K, _bench.Cluster.Clock.Deadline).Soon();

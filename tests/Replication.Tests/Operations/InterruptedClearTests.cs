@@ -44,7 +44,7 @@ public sealed class InterruptedClearTests
         Assert.InRange(noted, Change.SentLongAgo.Milliseconds + 1, onArrival + Tolerance);
     }
 
-    private static ValueTask<WriteResult> SendAsync(NodeStore store, Carrier carrier, Change retry)
+    private static ValueTask<Outcome> SendAsync(NodeStore store, Carrier carrier, Change retry)
     {
         if (carrier == Carrier.Change) return store.ChangeAsync(K, retry, CancellationToken.None);
         var decision = new TransactionDecision([new(0, retry.Value)]);

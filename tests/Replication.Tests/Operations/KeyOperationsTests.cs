@@ -56,10 +56,10 @@ public sealed class KeyOperationsTests : IDisposable
     public async Task A_condition_on_an_overdue_entry_is_judged_again_after_the_expiry()
     {
         await SetAsync("a", ttl: 1000);
-        Assert.IsType<WriteResult.ConditionFailed>(await ChangeAsync(_bench.Set("b", Condition.Absent)));
+        Assert.IsType<Outcome.ConditionFailed>(await ChangeAsync(_bench.Set("b", Condition.Absent)));
         _bench.Pass(1000);
         Assert.Equal(
-            new WriteResult.Committed(3, true), await ChangeAsync(_bench.Set("b", Condition.Absent)));
+            new Outcome.Committed(3, true), await ChangeAsync(_bench.Set("b", Condition.Absent)));
     }
 
     [Fact]
@@ -79,9 +79,9 @@ public sealed class KeyOperationsTests : IDisposable
     public async Task An_increment_of_an_overdue_counter_starts_again()
     {
         await SetAsync("5", ttl: 1000);
-        Assert.Equal(new WriteResult.Committed(2, false, 6), await IncrementAsync());
+        Assert.Equal(new Outcome.Committed(2, false, 6), await IncrementAsync());
         _bench.Pass(1000);
-        Assert.Equal(new WriteResult.Committed(4, true, 1), await IncrementAsync());
+        Assert.Equal(new Outcome.Committed(4, true, 1), await IncrementAsync());
     }
 
     [Fact]
@@ -90,7 +90,7 @@ public sealed class KeyOperationsTests : IDisposable
         await SetAsync("a", ttl: 1000);
         _bench.Pass(1000);
         Assert.Equal(
-            new WriteResult.ConditionFailed(null),
+            new Outcome.ConditionFailed(null),
             await ChangeAsync(Change.Touch(_bench.Cluster.Ids.Next(), 0)));
     }
 
@@ -101,7 +101,7 @@ public sealed class KeyOperationsTests : IDisposable
         var results = await Task.WhenAll(Enumerable.Range(0, 64).Select(_ => IncrementAsync()));
         Assert.Equal(
             Enumerable.Range(2, 64).Select(i => (long?)i),
-            results.Select(r => ((WriteResult.Committed)r).Number).Order());
+            results.Select(r => ((Outcome.Committed)r).Number).Order());
     }
 
     /// <summary>One batch has the increment first, and then a put that replaces what it met.</summary>
@@ -109,23 +109,23 @@ public sealed class KeyOperationsTests : IDisposable
     public async Task An_increment_at_an_overdue_revision_that_was_replaced_gets_the_new_revision()
     {
         var batch = new Proposed(
-            new WriteResult.ConditionFailed(1) { IsOverdue = true }, new Entry(1, 2, Bench.Text("put"), 0, 0, []));
-        var again = batch with { Result = new WriteResult.ConditionFailed(2) };
+            new Outcome.Overdue(), new Entry(1, 2, Bench.Text("put"), 0, 0, []));
+        var again = batch with { Result = new Outcome.ConditionFailed(2) };
         var answers = new Queue<Proposed>([batch, again]);
         var operations = new KeyOperations(_bench.Cluster, new Answers(answers));
         var increment = Change.Increment(_bench.Cluster.Ids.Next(), 1, Condition.At(1));
         Assert.Equal(
-            new WriteResult.ConditionFailed(2),
+            new Outcome.ConditionFailed(2),
             await operations.ChangeAsync(Key.From("k"), increment, _bench.Cluster.Clock.Deadline).Soon());
     }
 
-    private Task<WriteResult> IncrementAsync() =>
+    private Task<Outcome> IncrementAsync() =>
         ChangeAsync(Change.Increment(_bench.Cluster.Ids.Next(), 1));
 
-    private Task<WriteResult> SetAsync(string text, long ttl) =>
+    private Task<Outcome> SetAsync(string text, long ttl) =>
         ChangeAsync(_bench.Set(text, expiresAt: ttl == 0 ? 0 : _bench.Cluster.StoreTime.OwnUnixNow + ttl));
 
-    private Task<WriteResult> ChangeAsync(Change change) =>
+    private Task<Outcome> ChangeAsync(Change change) =>
         _operations.ChangeAsync(Key.From("k"), change, _bench.Cluster.Clock.Deadline).Soon();
 
     private Task<ReadResult> ReadAsync() =>

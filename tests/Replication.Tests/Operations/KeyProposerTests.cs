@@ -20,10 +20,10 @@ public sealed class KeyProposerTests : IDisposable
     [Fact]
     public async Task The_first_change_costs_a_prepare_and_an_accept_the_next_an_accept_alone()
     {
-        Assert.Equal(new WriteResult.Committed(1, true), (await Set("a").Soon()).Result);
+        Assert.Equal(new Outcome.Committed(1, true), (await Set("a").Soon()).Result);
         Assert.Single(_bench.Links[1].Of<Request.Prepare>());
         _bench.Forget();
-        Assert.Equal(new WriteResult.Committed(2, false), (await Set("b").Soon()).Result);
+        Assert.Equal(new Outcome.Committed(2, false), (await Set("b").Soon()).Result);
         Assert.IsType<Request.Accept>(Assert.Single(_bench.Links[1].Of<Request>()));
     }
 
@@ -58,7 +58,7 @@ public sealed class KeyProposerTests : IDisposable
         _bench.Links[1].Release();
         _bench.Links[2].Release();
         Assert.Equal("b", Bench.TextOf((await read.Soon()).Entry));
-        Assert.IsType<WriteResult.Committed>((await open.Soon()).Result);
+        Assert.IsType<Outcome.Committed>((await open.Soon()).Result);
     }
 
     [Fact]
@@ -80,9 +80,9 @@ public sealed class KeyProposerTests : IDisposable
         var first = Set("b");
         var waiting = Enumerable.Range(0, 10).Select(i => Set($"c{i}")).ToArray();
         foreach (var link in _bench.Links) link.Release();
-        Assert.Equal(new WriteResult.Committed(2, false), (await first.Soon()).Result);
+        Assert.Equal(new Outcome.Committed(2, false), (await first.Soon()).Result);
         for (var i = 0; i < waiting.Length; i++)
-            Assert.Equal(new WriteResult.Committed(3 + i, false), (await waiting[i].Soon()).Result);
+            Assert.Equal(new Outcome.Committed(3 + i, false), (await waiting[i].Soon()).Result);
         Assert.Equal(2, _bench.Links[0].Of<Request.Accept>().Count());
     }
 
@@ -92,7 +92,7 @@ public sealed class KeyProposerTests : IDisposable
         _bench.Links[1].IsReachable = _bench.Links[2].IsReachable = false;
         var change = Set("a");
         await PassUntil(change);
-        Assert.IsType<WriteResult.NotApplied>((await change.Soon()).Result);
+        Assert.IsType<Outcome.NotApplied>((await change.Soon()).Result);
     }
 
     [Fact]
@@ -102,7 +102,7 @@ public sealed class KeyProposerTests : IDisposable
         var change = Set("a");
         Assert.False(change.IsCompleted);
         await PassUntil(change);
-        Assert.IsType<WriteResult.Unknown>((await change.Soon()).Result);
+        Assert.IsType<Outcome.Unknown>((await change.Soon()).Result);
 
         static PeerReply? Silence(PeerRequest request) =>
             request is PeerRequest.Protocol { Request: Request.Accept }
@@ -114,8 +114,8 @@ public sealed class KeyProposerTests : IDisposable
     public async Task One_silent_replica_costs_nothing()
     {
         _bench.Links[2].Holds = true;
-        Assert.IsType<WriteResult.Committed>((await Set("a").Soon()).Result);
-        Assert.IsType<WriteResult.Committed>((await Set("b").Soon()).Result);
+        Assert.IsType<Outcome.Committed>((await Set("a").Soon()).Result);
+        Assert.IsType<Outcome.Committed>((await Set("b").Soon()).Result);
     }
 
     [Fact]
@@ -127,14 +127,14 @@ public sealed class KeyProposerTests : IDisposable
         _bench.Links[1].Holds = false;
         _bench.Pass(_bench.Cluster.Timing.Round);
         for (var i = 0; i < 20 && !change.IsCompleted; i++) _bench.Pass(10);
-        Assert.IsType<WriteResult.Committed>((await change.Soon()).Result);
+        Assert.IsType<Outcome.Committed>((await change.Soon()).Result);
     }
 
     [Fact]
     public async Task A_node_without_a_vote_proposes_nothing()
     {
         _bench.HasVote = false;
-        Assert.IsType<WriteResult.NotApplied>((await Set("a").Soon()).Result);
+        Assert.IsType<Outcome.NotApplied>((await Set("a").Soon()).Result);
         Assert.All(_bench.Links, link => Assert.Empty(link.Requests));
     }
 
@@ -145,7 +145,7 @@ public sealed class KeyProposerTests : IDisposable
         var change = Set("a");
         _proposer.Dispose();
         await PassUntil(change);
-        Assert.IsType<WriteResult.NotApplied>((await change.Soon()).Result);
+        Assert.IsType<Outcome.NotApplied>((await change.Soon()).Result);
     }
 
     [Fact]
@@ -153,7 +153,7 @@ public sealed class KeyProposerTests : IDisposable
     {
         foreach (var link in _bench.Links) link.Holds = true;
         _proposer.Dispose();
-        Assert.IsType<WriteResult.NotApplied>((await Set("a").Soon()).Result);
+        Assert.IsType<Outcome.NotApplied>((await Set("a").Soon()).Result);
         Assert.All(_bench.Links, link => Assert.Empty(link.Requests));
     }
 
@@ -161,7 +161,7 @@ public sealed class KeyProposerTests : IDisposable
     public async Task An_answer_of_the_wrong_kind_does_not_count()
     {
         _bench.Links[1].Instead = _ => new PeerReply.Scan([]);
-        Assert.IsType<WriteResult.Committed>((await Set("a").Soon()).Result);
+        Assert.IsType<Outcome.Committed>((await Set("a").Soon()).Result);
     }
 
     [Fact]
@@ -170,7 +170,7 @@ public sealed class KeyProposerTests : IDisposable
         var changes = Enumerable.Range(0, 200)
             .Select(i => Task.Run(() => _proposer.ProposeAsync(_bench.Set($"{i}"), _bench.Cluster.Clock.Deadline)));
         var results = await Task.WhenAll(changes).Soon();
-        var revisions = results.Select(r => Assert.IsType<WriteResult.Committed>(r.Result).Revision).Order();
+        var revisions = results.Select(r => Assert.IsType<Outcome.Committed>(r.Result).Revision).Order();
         Assert.Equal(Enumerable.Range(1, 200).Select(i => (long)i), revisions);
     }
 

@@ -18,7 +18,7 @@ public sealed class LegacyKeysTests
         await using var cluster = await UpgradedAsync();
         var (a, b) = (cluster["A"], cluster["B"].Store);
         foreach (var name in new[] { "tokens", "membership/x" })
-            Assert.IsType<WriteResult.Committed>(await a.SystemKeys.SetAsync(name, Bench.Text("own"), default));
+            Assert.IsType<Outcome.Committed>(await a.SystemKeys.SetAsync(name, Bench.Text("own"), default));
         async Task<string[]> ListAsync(string prefix) =>
             [.. (await b.ListAsync(new(prefix, null, 10), default)).Keys.Select(listed => listed.Key.Text)];
 
@@ -26,10 +26,10 @@ public sealed class LegacyKeysTests
         Assert.Equal(Names, await ListAsync(""));
         Assert.Equal(Names, await ListAsync("_/"));
         Assert.Empty(await ListAsync("_/me"));
-        Assert.IsType<WriteResult.Committed>(
+        Assert.IsType<Outcome.Committed>(
             await a.Store.ChangeAsync(Key.Existing("_/mine"), Change.Delete(a.Ids.Next()), default));
         Assert.Equal(Names.Except(["_/mine"]), await ListAsync(""));
-        Assert.IsType<WriteResult.Committed>(await b.ClearAsync(0, default));
+        Assert.IsType<Outcome.Committed>(await b.ClearAsync(0, default));
         Assert.Empty(await ListAsync(""));
         Assert.IsType<ReadResult.Found>(await a.SystemKeys.GetAsync("tokens", default));
     }

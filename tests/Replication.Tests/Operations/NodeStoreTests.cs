@@ -18,7 +18,7 @@ public sealed class NodeStoreTests
 {
     private static readonly Key K = HostCluster.KeyOwnedBy("B");
     private static readonly NodeId A = NodeId.Parse("A");
-    private static readonly WriteResult Committed = new WriteResult.Committed(7, true);
+    private static readonly Outcome Committed = new Outcome.Committed(7, true);
 
     [Theory]
     [InlineData("A"), InlineData("B")]
@@ -60,7 +60,7 @@ public sealed class NodeStoreTests
         a.Proposers.Attach(grains);
         var activeKey = a.Proposers.Cache.Attach(K, new Activation());
         var committed = await ChangeAsync(a, Change.Increment(a.Ids.Next(), 1));
-        Assert.Equal(1, Assert.IsType<WriteResult.Committed>(committed).Number);
+        Assert.Equal(1, Assert.IsType<Outcome.Committed>(committed).Number);
         activeKey.Propose(await grains.First.Task);
         Assert.Equal(0, a.Cluster.Waiting.Count);
         Assert.Equal("1", await cluster.GetAsync("A", K.Text));
@@ -119,7 +119,7 @@ public sealed class NodeStoreTests
         await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         var a = cluster["A"];
         a.Proposers.Attach(new FakeGrains("B"));
-        Assert.Equal(new WriteResult.Committed(1, true), await ChangeAsync(a, Set(a)));
+        Assert.Equal(new Outcome.Committed(1, true), await ChangeAsync(a, Set(a)));
         Assert.Equal("v", await cluster.GetAsync("A", K.Text));
     }
 
@@ -142,7 +142,7 @@ public sealed class NodeStoreTests
         await cluster.StopAsync("B");
         await Poll.UntilAsync("the break is noticed", () => !a.Cluster.Replicas.Links[1].IsReachable);
         a.Proposers.Attach(new FakeGrains("B") { Works = true });
-        Assert.Equal(new WriteResult.Committed(1, true), await ChangeAsync(a, Set(a)));
+        Assert.Equal(new Outcome.Committed(1, true), await ChangeAsync(a, Set(a)));
     }
 
     [Fact]
@@ -156,7 +156,7 @@ public sealed class NodeStoreTests
         await b.Operations.OwnerServer.AnswerAsync(put, written.SetResult).Soon();
         await b.Operations.OwnerServer.AnswerAsync(new PeerRequest.Forward(K, null, late), shown.SetResult).Soon();
         var result = Assert.IsType<PeerReply.Written>(await written.Task).Result;
-        Assert.IsType<WriteResult.NotApplied>(result);
+        Assert.IsType<Outcome.NotApplied>(result);
         Assert.IsType<ReadResult.Unavailable>(Assert.IsType<PeerReply.ReadDone>(await shown.Task).Result);
         Assert.Null(await cluster.GetAsync("B", K.Text));
 
@@ -196,7 +196,7 @@ public sealed class NodeStoreTests
 
     private static Change Set(ReplicaHost host) => Change.Set(host.Ids.Next(), Bench.Text("v"));
 
-    private static Task<WriteResult> ChangeAsync(ReplicaHost host, Change change) =>
+    private static Task<Outcome> ChangeAsync(ReplicaHost host, Change change) =>
         host.Store.ChangeAsync(K, change, CancellationToken.None).AsTask().Soon();
 
     private static void Attach(HostCluster cluster, FakeGrains atA, FakeGrains atB)

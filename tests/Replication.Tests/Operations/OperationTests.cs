@@ -43,9 +43,9 @@ public sealed class OperationTests : IDisposable
         if (given.Before is null) await ChangeAsync(Change.Delete(_bench.Cluster.Ids.Next())); // takes the term
         _bench.Forget();
         var result = await ChangeAsync(change);
-        Assert.Equal(given.Result, OperationCase.Plain(result));
+        Assert.Equal(given.Result, OperationCase.Plain(result.ToResult()));
         Assert.Single(_bench.Links[1].Requests);
-        if (result is not WriteResult.Committed) return;
+        if (result is not Outcome.Committed) return;
         for (var i = 1; i < Limits.AppliedChanges; i++) await ChangeAsync(_bench.Set("later"));
         Assert.Equal(result, await ChangeAsync(change));
         Assert.Equal(Bench.Text("later"), await ValueAsync());
@@ -58,7 +58,9 @@ public sealed class OperationTests : IDisposable
         var (_, change) = await ArrangeAsync(name, ttl: 1000);
         _bench.Pass(1000);
         var absent = Batch.Apply(Entry.Unwritten(1, 0), [new(change, 0)]);
-        Assert.Equal(OperationCase.Plain(absent.Items[0].Result), OperationCase.Plain(await ChangeAsync(change)));
+        Assert.Equal(
+            OperationCase.Plain(absent.Items[0].Result.ToResult()),
+            OperationCase.Plain((await ChangeAsync(change)).ToResult()));
         Assert.Equal(absent.Entry.Value, await ValueAsync());
     }
 
@@ -67,7 +69,7 @@ public sealed class OperationTests : IDisposable
     {
         await ChangeAsync(Change.Set(_bench.Cluster.Ids.Next(), Value.FromText("x")));
         var growing = OperationTable.All.Single(row => row.Grows).NewChange(value: Value.FromJson("abc"));
-        Assert.IsType<WriteResult.WrongType>(await ChangeAsync(growing with { Id = _bench.Cluster.Ids.Next() }));
+        Assert.IsType<Outcome.WrongType>(await ChangeAsync(growing with { Id = _bench.Cluster.Ids.Next() }));
         Assert.Equal(Value.FromText("x"), await ValueAsync());
     }
 
@@ -86,12 +88,12 @@ public sealed class OperationTests : IDisposable
                 await ChangeAsync(Change.Set(_bench.Cluster.Ids.Next(), value));
                 taken.Add(take with { Id = _bench.Cluster.Ids.Next() });
                 await ChangeAsync(taken[^1]);
-                Assert.Equal(value, Assert.IsType<WriteResult.Committed>(await ChangeAsync(taken[^1])).Value);
+                Assert.Equal(value, Assert.IsType<Outcome.Committed>(await ChangeAsync(taken[^1])).Value);
                 Assert.InRange(Stored().Bytes, value.Bytes.Length, Limits.ValueBytes + 2048);
             }
             await ChangeAsync(Change.Set(_bench.Cluster.Ids.Next(), longest));
-            Assert.Equal(OutcomeTable.Forgotten, await ChangeAsync(taken[0]));
-            Assert.Equal(small, Assert.IsType<WriteResult.Committed>(await ChangeAsync(taken[2])).Value);
+            Assert.Equal(Outcome.Forgotten, await ChangeAsync(taken[0]));
+            Assert.Equal(small, Assert.IsType<Outcome.Committed>(await ChangeAsync(taken[2])).Value);
             Assert.Equal(longest, await ValueAsync());
             var to = new ByteWriter();
             EntryCodec.Write(to, Stored());
@@ -110,7 +112,7 @@ public sealed class OperationTests : IDisposable
         return (given, given.Spelling.Change with { Id = _bench.Cluster.Ids.Next() });
     }
 
-    private Task<WriteResult> ChangeAsync(Change change) =>
+    private Task<Outcome> ChangeAsync(Change change) =>
         _operations.ChangeAsync(K, change, _bench.Cluster.Clock.Deadline).Soon();
 
     private async Task<Value?> ValueAsync() =>

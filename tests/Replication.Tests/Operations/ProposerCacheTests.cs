@@ -80,7 +80,7 @@ public sealed class ProposerCacheTests : IDisposable
         Assert.True(activeKey.HeldBytes > ProposerCache.EntryBytes);
         for (var i = 0; i < 100; i++) _cache.Attach(Key.From($"k{i}"), new Activation());
         Assert.Equal((true, 0), (grain.IsEvicted, activeKey.HeldBytes));
-        Assert.Equal(new WriteResult.Committed(2, false), (await SetAsync("k", "b")).Result);
+        Assert.Equal(new Outcome.Committed(2, false), (await SetAsync("k", "b")).Result);
     }
 
     [Fact]
@@ -125,7 +125,7 @@ public sealed class ProposerCacheTests : IDisposable
         Assert.Equal(0, grains.Proposals);
 
         _bench.Forget();
-        Assert.Equal(new WriteResult.Committed(2, false), (await SetAsync("k99", "second")).Result);
+        Assert.Equal(new Outcome.Committed(2, false), (await SetAsync("k99", "second")).Result);
         Assert.Equal(1, grains.Proposals);
         Assert.Empty(_bench.Links[1].Of<Request.Prepare>());
     }
@@ -179,7 +179,7 @@ public sealed class ProposerCacheTests : IDisposable
             var execution = new SlotExecution(_bench.Cluster.Self, 0, revision);
             foreach (var step in new LockStep[]
                 { new LockStep.Take(new(execution, 1)), new LockStep.Release(execution, null) })
-                Assert.IsType<WriteResult.Committed>(
+                Assert.IsType<Outcome.Committed>(
                     (await _proposers.ProposeAsync(key, step, Deadline).Soon()).Result);
             return grains.Proposals;
         }
@@ -194,8 +194,8 @@ public sealed class ProposerCacheTests : IDisposable
         var second = SetAsync("k", "b");
         Assert.Single(_bench.Links[1].Of<Request.Prepare>());
         foreach (var link in _bench.Links) link.Release();
-        Assert.Equal(new WriteResult.Committed(1, true), (await first).Result);
-        Assert.Equal(new WriteResult.Committed(2, false), (await second).Result);
+        Assert.Equal(new Outcome.Committed(1, true), (await first).Result);
+        Assert.Equal(new Outcome.Committed(2, false), (await second).Result);
     }
 
     private Deadline Deadline => _bench.Cluster.Clock.Deadline;

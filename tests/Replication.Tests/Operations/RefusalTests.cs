@@ -21,7 +21,7 @@ public sealed class RefusalTests : IDisposable
         _bench.Links[1].IsReachable = _bench.Links[2].IsReachable = false;
         var change = ProposeAsync();
         for (var ms = 0; ms < 100 && !change.IsCompleted; ms += 10) await PassAsync(change);
-        Assert.IsType<WriteResult.NotApplied>((await change.Soon()).Result);
+        Assert.IsType<Outcome.NotApplied>((await change.Soon()).Result);
         Assert.All(_bench.Links, link => Assert.Empty(link.Requests));
     }
 
@@ -33,17 +33,17 @@ public sealed class RefusalTests : IDisposable
         await PassAsync(change);
         _bench.Links[1].IsReachable = true;
         for (var ms = 0; ms < 100 && !change.IsCompleted; ms += 10) await PassAsync(change);
-        Assert.IsType<WriteResult.Committed>((await change.Soon()).Result);
+        Assert.IsType<Outcome.Committed>((await change.Soon()).Result);
     }
 
     [Fact]
     public async Task A_value_is_refused_before_anything_is_sent_when_the_disks_of_a_majority_are_full()
     {
         _bench.Links[0].Store.Room = DiskRoom.Low;
-        Assert.IsType<WriteResult.Committed>((await ProposeAsync().Soon()).Result);
+        Assert.IsType<Outcome.Committed>((await ProposeAsync().Soon()).Result);
         _bench.Links[2].Store.Room = DiskRoom.Low;
         _bench.Forget();
-        var refused = Assert.IsType<WriteResult.InsufficientStorage>((await ProposeAsync().Soon()).Result);
+        var refused = Assert.IsType<Outcome.InsufficientStorage>((await ProposeAsync().Soon()).Result);
         Assert.Contains("The disk of A, C is nearly full", refused.Reason);
         Assert.All(_bench.Links, link => Assert.Empty(link.Requests));
     }
@@ -53,7 +53,7 @@ public sealed class RefusalTests : IDisposable
     {
         _bench.Links[1].Store.Room = DiskRoom.Full;
         _bench.Links[2].IsReachable = false;
-        Assert.IsType<WriteResult.InsufficientStorage>((await ProposeAsync().Soon()).Result);
+        Assert.IsType<Outcome.InsufficientStorage>((await ProposeAsync().Soon()).Result);
     }
 
     [Fact]
@@ -62,12 +62,12 @@ public sealed class RefusalTests : IDisposable
         await ProposeAsync().Soon();
         foreach (var link in _bench.Links) link.Store.Room = DiskRoom.Full;
         var read = await _proposer.ProposeAsync(null, _bench.Cluster.Clock.Deadline).Soon();
-        Assert.IsType<WriteResult.Committed>(read.Result);
+        Assert.IsType<Outcome.Committed>(read.Result);
         var delete = Change.Delete(_bench.Cluster.Ids.Next());
         var deleted = await _proposer.ProposeAsync(delete, _bench.Cluster.Clock.Deadline).Soon();
-        Assert.IsType<WriteResult.Committed>(deleted.Result);
+        Assert.IsType<Outcome.Committed>(deleted.Result);
         foreach (var link in _bench.Links) link.Store.Room = DiskRoom.Ample;
-        Assert.IsType<WriteResult.Committed>((await ProposeAsync().Soon()).Result);
+        Assert.IsType<Outcome.Committed>((await ProposeAsync().Soon()).Result);
     }
 
     [Fact]
@@ -92,7 +92,7 @@ public sealed class RefusalTests : IDisposable
             changes.Add(_proposer.ProposeAsync(
                 big with { Id = _bench.Cluster.Ids.Next() }, _bench.Cluster.Clock.Deadline));
         Assert.InRange(changes.Count, 100, 200);
-        Assert.IsType<WriteResult.NotApplied>((await changes[^1]).Result);
+        Assert.IsType<Outcome.NotApplied>((await changes[^1]).Result);
         while (!changes.TrueForAll(c => c.IsCompleted)) _bench.Pass(100);
         foreach (var link in _bench.Links) link.Release();
         Assert.True(_bench.Cluster.Waiting.TryEnter((int)Limits.WaitingBytes - 10_000));

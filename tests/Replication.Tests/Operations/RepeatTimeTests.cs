@@ -25,6 +25,6 @@ public sealed class RepeatTimeTests
         bench.Pass(quiet);
         var repeat = bench.Set("v") with { Age = 1, SentAfter = isSaid ? group.StoreTime.Median.Earliest : 0 };
         var result = await store.ChangeAsync(key, group.RetryLog.WithSentAfter(repeat), group.Clock.Deadline);
-        Assert.Equal(isApplied, result is WriteResult.Committed);
+        Assert.Equal(isApplied, result is Outcome.Committed);
     }
 }

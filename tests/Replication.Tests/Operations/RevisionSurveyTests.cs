@@ -96,7 +96,7 @@ public sealed class RevisionSurveyTests : IDisposable
         await cluster.StopAsync("A");
         for (var i = 0; i < 4; i++) await cluster.SetAsync("B", "cleared", "v");
         // Not always revision 5: the first put skips a number if it meets the takeover from A, which owns the key.
-        var cleared = Assert.IsType<WriteResult.Committed>(await cluster.SetAsync("B", "cleared", "v"));
+        var cleared = Assert.IsType<Outcome.Committed>(await cluster.SetAsync("B", "cleared", "v"));
         await cluster["B"].Store.ClearAsync(0, default);
         await cluster.StartAsync("A");
         await cluster.ReadyAsync("A", "B", "C");
@@ -105,7 +105,7 @@ public sealed class RevisionSurveyTests : IDisposable
         await cluster.StopAsync("A");
         await cluster["B"].Store.ClearAsync(100, default);
         await cluster.SetAsync("B", "k", "v");
-        var deleted = Assert.IsType<WriteResult.Committed>(await cluster.DeleteAsync("B", "k"));
+        var deleted = Assert.IsType<Outcome.Committed>(await cluster.DeleteAsync("B", "k"));
         await cluster.StartAsync("A");
         await cluster.ReadyAsync("A", "B", "C");
         Assert.InRange(deleted.Revision, 102, 103);

@@ -15,15 +15,15 @@ public sealed class StaleTermTests : IDisposable
     [Fact]
     public async Task A_node_that_gets_a_busy_key_back_knows_the_outcome_although_a_replica_is_slow()
     {
-        Assert.IsType<WriteResult.Committed>(await _three.SetAsync(Moved));
+        Assert.IsType<Outcome.Committed>(await _three.SetAsync(Moved));
         using var other = new KeyProposer(Moved, _three.Cluster);
         _three.Delay(2);
         for (var i = 0; i < 2 * Limits.AppliedChanges; i++)
         {
             var change = Change.Set(_three.Cluster.Ids.Next(), Support.Bench.Text("other"));
-            Assert.IsType<WriteResult.Committed>((await other.ProposeAsync(change, _three.Cluster.Clock.Deadline))
+            Assert.IsType<Outcome.Committed>((await other.ProposeAsync(change, _three.Cluster.Clock.Deadline))
                 .Result);
         }
-        Assert.IsType<WriteResult.Committed>(await _three.SetAsync(Moved));
+        Assert.IsType<Outcome.Committed>(await _three.SetAsync(Moved));
     }
 }

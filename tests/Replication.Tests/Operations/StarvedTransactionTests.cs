@@ -13,17 +13,17 @@ public sealed class StarvedTransactionTests
         const int Allowed = 1000;
         var bench = new Bench();
         var executions = 0;
-        var queue = new TransactionQueue(bench.Cluster, ExecuteAsync, () => new WriteResult.NotApplied("contended"));
+        var queue = new TransactionQueue(bench.Cluster, ExecuteAsync, () => new Outcome.NotApplied("contended"));
         var plan = new TransactionPlan([Key.From("k")], new HashSet<int>(), (_, _) => new(TransactionDecision.None));
 
         var result = await queue.RunAsync(new(plan, new(plan.Identity), new(bench.Cluster.Clock.Now + Allowed))).Soon();
-        Assert.Equal(new WriteResult.NotApplied(reason), result);
+        Assert.Equal(new Outcome.NotApplied(reason), result);
 
         // The first execution is aborted, and the second runs out of time.
         Task ExecuteAsync(TransactionGroup group)
         {
             bench.Pass(++executions == 1 ? inConflict : Allowed);
-            if (executions == 2) group.Members[0].SetResult(new WriteResult.NotApplied("slow"));
+            if (executions == 2) group.Members[0].SetResult(new Outcome.NotApplied("slow"));
             return Task.CompletedTask;
         }
     }

@@ -20,11 +20,11 @@ public sealed class SystemKeysTests : IAsyncLifetime
     public async Task A_compare_and_set_succeeds_only_at_the_current_revision_at_whichever_node()
     {
         var created = await CommittedAsync(SetAsync("A", "k", "1", null));
-        Assert.Equal(new WriteResult.ConditionFailed(created), await SetAsync("B", "k", "2", null));
-        Assert.Equal(new WriteResult.ConditionFailed(created), await SetAsync("B", "k", "2", created + 1));
+        Assert.Equal(new Outcome.ConditionFailed(created), await SetAsync("B", "k", "2", null));
+        Assert.Equal(new Outcome.ConditionFailed(created), await SetAsync("B", "k", "2", created + 1));
         var changed = await CommittedAsync(SetAsync("B", "k", "2", created));
         Assert.Equal(("2", changed), await GetAsync("C", "k"));
-        Assert.IsType<WriteResult.ConditionFailed>(await Keys("C").DeleteAsync(In + "k", created, default).Soon());
+        Assert.IsType<Outcome.ConditionFailed>(await Keys("C").DeleteAsync(In + "k", created, default).Soon());
         await CommittedAsync(Keys("C").DeleteAsync(In + "k", changed, default));
         Assert.Null(await GetAsync("A", "k"));
     }
@@ -102,7 +102,7 @@ public sealed class SystemKeysTests : IAsyncLifetime
         await _cluster.StopAsync("B");
         await _cluster.StopAsync("C");
         Assert.IsType<ReadResult.Unavailable>(await Keys("A").GetAsync(In + "k", default).Soon());
-        Assert.IsNotType<WriteResult.Committed>(await SetAsync("A", "other", "1", null));
+        Assert.IsNotType<Outcome.Committed>(await SetAsync("A", "other", "1", null));
         Assert.Null(await Keys("A").ListAsync(In, default).Soon());
     }
 
@@ -113,17 +113,17 @@ public sealed class SystemKeysTests : IAsyncLifetime
         await Poll.UntilAsync("all know it", () =>
             _cluster.Hosts.Values.All(host => host.Cluster.Refusals.NoRoom is not null));
         await CommittedAsync(SetAsync("A", "k", "1", null));
-        Assert.IsNotType<WriteResult.Committed>(await _cluster.SetAsync("A", "k", "1"));
+        Assert.IsNotType<Outcome.Committed>(await _cluster.SetAsync("A", "k", "1"));
     }
 
     private static Key KeyOf(string name) => Key.TryCreateAny($"_/{In}{name}", out var key, out _) ? key : default;
 
-    private static async Task<long> CommittedAsync(Task<WriteResult> change) =>
-        Assert.IsType<WriteResult.Committed>(await change.Soon()).Revision;
+    private static async Task<long> CommittedAsync(Task<Outcome> change) =>
+        Assert.IsType<Outcome.Committed>(await change.Soon()).Revision;
 
     private SystemKeys Keys(string at) => _cluster[at].SystemKeys;
 
-    private Task<WriteResult> SetAsync(string at, string name, string text, long? revision) =>
+    private Task<Outcome> SetAsync(string at, string name, string text, long? revision) =>
         Keys(at).CompareAndSetAsync(In + name, Bench.Text(text), revision, default).Soon();
 
     private async Task<(string, long)?> GetAsync(string at, string name)
@@ -137,6 +137,6 @@ public sealed class SystemKeysTests : IAsyncLifetime
         };
     }
 
-    private async Task ClearAsync() => Assert.IsType<WriteResult.Committed>(
+    private async Task ClearAsync() => Assert.IsType<Outcome.Committed>(
         await _cluster["A"].Store.ClearAsync(0, CancellationToken.None).AsTask().Soon());
 }

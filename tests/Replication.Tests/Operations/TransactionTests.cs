@@ -51,11 +51,11 @@ public sealed class TransactionTests
         await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         var largest = new Value(new byte[Limits.ValueBytes], Value.Binary);
         var places = Enumerable.Range(0, (Limits.TransactionBytes / Limits.ValueBytes) + 1).ToArray();
-        Assert.IsType<WriteResult.TooLong>(
+        Assert.IsType<Outcome.TooLong>(
             await RunAsync(cluster, "A", _ => [.. places.Select(i => new KeyUpdate(i, largest))], places.Length));
         await cluster.SetAsync("B", "x", "12345");
-        Assert.IsType<WriteResult.TooLong>(await RunAsync(cluster, "A", _ => [Put(1, 1)], maxRead: 4));
-        Assert.IsType<WriteResult.TooLong>(await RunAsync(cluster, "A", _ => [], mayWrite: 0, maxRead: 4));
+        Assert.IsType<Outcome.TooLong>(await RunAsync(cluster, "A", _ => [Put(1, 1)], maxRead: 4));
+        Assert.IsType<Outcome.TooLong>(await RunAsync(cluster, "A", _ => [], mayWrite: 0, maxRead: 4));
         await Poll.UntilAsync("no lock is left", () => cluster.Disks["A"].Read(Y)?.Entry is { IsVacant: true });
     }
 
@@ -94,7 +94,7 @@ public sealed class TransactionTests
         await Poll.UntilAsync("a status names it", () => cluster.Hosts.Values.Any(host =>
             host.Status.StuckLock?.StartsWith("The key 'x' has been locked", StringComparison.Ordinal) is true));
         await Poll.UntilAsync("locks are refused", async () =>
-            await RunAsync(cluster, "B", _ => []) is WriteResult.InsufficientStorage);
+            await RunAsync(cluster, "B", _ => []) is Outcome.InsufficientStorage);
         SetRoom(DiskRoom.Full);
         await Poll.UntilAsync("no status names it", () =>
             cluster.Hosts.Values.All(host => host.Status.StuckLock is null));
@@ -156,7 +156,7 @@ public sealed class TransactionTests
 
     private static KeyUpdate Put(int index, long number) => new(index, Value.FromText($"{number}"));
 
-    private static Task<WriteResult> RunAsync(
+    private static Task<Outcome> RunAsync(
         HostCluster cluster, string node, Func<IReadOnlyList<KeyState>, KeyUpdate[]> decide, int mayWrite = 2,
         long maxRead = long.MaxValue) => cluster[node].Store.TransactAsync(
             new([X, Y, .. Enumerable.Range(0, mayWrite).Skip(2).Select(i => Key.From($"z{i}"))],

@@ -139,7 +139,7 @@ public sealed class GoldenTests
         { new PeerReply.Entries([new(default, null)]), "1F" + "01" + "00" },
         { new PeerReply.Highest(new(Second, 300)), "20" + BallotHex + "AC02" },
         { new PeerReply.HandedOver([(Name, Second)], "z"), "21" + "01" + KeyHex + BallotHex + "017A" },
-        { new PeerReply.VotersChanged(new(new(6), false, "gone", true)), "22" + "06000000" + "00" + GoneHex + "01" },
+        { new PeerReply.VotersChanged(new(new(6), false, "gone", true)), "22" + "06000000" + "00" + GoneHex + "0100" },
         {
             new PeerReply.Heads(new(new(4, 5), 2, "z"), 300, true),
             "24" + "0400000000000000" + "0500000000000000" + "02000000" + "017A" + "AC02" + "01"
@@ -179,10 +179,10 @@ public sealed class GoldenTests
         { new PeerReply.Next(Z), "18" + "01" + "017A" },
         { new PeerReply.Message([1, 2]), "38" + "020102" },
         { new PeerReply.Recalled(new(null, new(300, new(Time)))), "19" + "00" + "AC02" + TimeHex },
-        { new PeerReply.Recalled(new(new WriteResult.Committed(7, true), new(7, new(5)))), "1901" + "010701" + "0705" },
+        { new PeerReply.Recalled(new(new Outcome.Committed(7, true), new(7, new(5)))), "1901" + "010701" + "0705" },
         {
             new PeerReply.Stepped(
-                new WriteResult.Committed(7, false), Entry.Unwritten(1, 7) with { Lock = new(new(B, 5, 300), Time) }),
+                new Outcome.Committed(7, false), Entry.Unwritten(1, 7) with { Lock = new(new(B, 5, 300), Time) }),
             "32" + "010700" + "01" + "01070007" + "04" + "0205AC02" + TimeHex + "00"
         },
         { new PeerReply.Unreachable("gone"), "05" + GoneHex },
@@ -201,20 +201,22 @@ public sealed class GoldenTests
     /// <summary>How forwarded operations end.</summary>
     public static TheoryData<PeerReply, string> Outcomes() => new()
     {
-        { new PeerReply.Written(new WriteResult.Committed(300, true)), "06" + "01" + "AC02" + "01" },
-        { new PeerReply.Written(new WriteResult.ConditionFailed(300)), "06" + "02" + "AC02" },
-        { new PeerReply.Written(new WriteResult.ConditionFailed(null)), "06" + "02" + "00" },
-        { new PeerReply.Written(new WriteResult.IdempotencyMismatch()), "06" + "03" },
-        { new PeerReply.Written(new WriteResult.NotApplied("gone")), "06" + "04" + GoneHex },
-        { new PeerReply.Written(new WriteResult.Unknown("gone")), "06" + "05" + GoneHex },
-        { new PeerReply.Written(new WriteResult.NotANumber(300)), "06" + "09" + "AC02" },
-        { new PeerReply.Written(new WriteResult.Overflow(300)), "06" + "0A" + "AC02" },
-        { new PeerReply.Written(new WriteResult.Committed(300, false, -65)), "06" + "0B" + "AC02" + "00" + "8101" },
-        { new PeerReply.Written(new WriteResult.InsufficientStorage("gone")), "06" + "0C" + GoneHex },
-        { new PeerReply.Written(new WriteResult.Committed(300, false) { Value = Some }), "060DAC0200" + ValueHex },
-        { new PeerReply.Written(new FenceReport(300, 3, new(7, new(Time))).ToResult()), "0610" + "AC020307" + TimeHex },
-        { new PeerReply.Written(new WriteResult.WrongType("gone")), "06" + "0E" + GoneHex },
-        { new PeerReply.Written(new WriteResult.TooLong("gone")), "06" + "0F" + GoneHex },
+        { new PeerReply.Written(new Outcome.Committed(300, true)), "06" + "01" + "AC02" + "01" },
+        { new PeerReply.Written(new Outcome.ConditionFailed(300)), "06" + "02" + "AC02" },
+        { new PeerReply.Written(new Outcome.ConditionFailed(null)), "06" + "02" + "00" },
+        { new PeerReply.Written(new Outcome.IdempotencyMismatch()), "06" + "03" },
+        { new PeerReply.Written(new Outcome.NotApplied("gone")), "06" + "04" + GoneHex + "00" },
+        { new PeerReply.Written(new Outcome.Unknown("gone")), "06" + "05" + GoneHex + "00" },
+        { new PeerReply.Written(new Outcome.Unknown("gone") { Cause = Cause.Forgotten }), "0605" + GoneHex + "07" },
+        { new PeerReply.Written(new Outcome.Overdue()), "06" + "11" },
+        { new PeerReply.Written(new Outcome.NotANumber(300)), "06" + "09" + "AC02" },
+        { new PeerReply.Written(new Outcome.Overflow(300)), "06" + "0A" + "AC02" },
+        { new PeerReply.Written(new Outcome.Committed(300, false, -65)), "06" + "0B" + "AC02" + "00" + "8101" },
+        { new PeerReply.Written(new Outcome.InsufficientStorage("gone")), "06" + "0C" + GoneHex },
+        { new PeerReply.Written(new Outcome.Committed(300, false) { Value = Some }), "060DAC0200" + ValueHex },
+        { new PeerReply.Written(new Outcome.Fenced(300, 3, new(7, new(Time)))), "0610" + "AC020307" + TimeHex },
+        { new PeerReply.Written(new Outcome.WrongType("gone")), "06" + "0E" + GoneHex },
+        { new PeerReply.Written(new Outcome.TooLong("gone")), "06" + "0F" + GoneHex },
         {
             new PeerReply.ReadDone(new ReadResult.Found(Some, 300, DateTimeOffset.FromUnixTimeMilliseconds(Time))),
             "07" + "06" + "AC02" + TimeHex + ValueHex
@@ -310,28 +312,15 @@ public sealed class GoldenTests
         var writes = messages.OfType<PeerReply.Written>().Select(message => message.Result);
         var reads = messages.OfType<PeerReply.ReadDone>().Select(message => message.Result);
         var pinned = messages.Concat(writes).Concat(reads).Select(example => example.GetType());
-        Type[] kinds = [typeof(PeerRequest), typeof(PeerReply), typeof(WriteResult), typeof(ReadResult)];
+        Type[] kinds = [typeof(PeerRequest), typeof(PeerReply), typeof(Outcome), typeof(ReadResult)];
         Assert.Empty(kinds.SelectMany(kind => kind.GetNestedTypes()).Where(type => !type.IsAbstract).Except(pinned));
     }
 
     [Fact]
-    public void Causes_that_travel_as_text_are_typed_when_read()
-    {
-        var locked = new WriteResult.NotApplied("Transactions kept the key locked for too long.");
-        var written = Assert.IsType<PeerReply.Written>(Received(new PeerReply.Written(locked)));
-        Assert.Equal(Cause.LockedTooLong, Assert.IsType<WriteResult.NotApplied>(written.Result).Cause);
-        Assert.True(IsUndecided("No majority. The change may still take effect: try again."));
-        Assert.False(IsUndecided("D is not running."));
-
-        static bool IsUndecided(string refusal) => Received(new PeerReply.VotersChanged(new(default, false, refusal)))
-            is PeerReply.VotersChanged { Result.IsUndecided: true };
-
-        static PeerReply Received(PeerReply reply)
-        {
-            var from = new ByteReader(Convert.FromHexString(Written(to => PeerReplyCodec.Write(to, reply))));
-            return PeerReplyCodec.Read(ref from);
-        }
-    }
+    public void The_numbers_of_causes_are_fixed() => Assert.Equal(
+        "0 None, 1 Locked, 2 LockedTooLong, 3 RetryLogIsBehind, 4 RetryLogIsFull, 5 AskOwner, 6 Overloaded, "
+        + "7 Forgotten, 8 OwnerSilent, 9 SearchUnanswered, 10 TooMuchWritten, 11 AnswerLost",
+        string.Join(", ", Enum.GetValues<Cause>().Select(cause => $"{cause:D} {cause}")));
 
     [Fact]
     public void Any_change_with_a_closing_fence_is_read_as_an_outcome_lookup()

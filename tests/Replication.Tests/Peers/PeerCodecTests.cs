@@ -102,14 +102,14 @@ public sealed class PeerCodecTests
     [Fact]
     public void Every_end_of_a_forwarded_operation_survives_the_wire()
     {
-        WriteResult[] writes =
+        Outcome[] writes =
         [
-            new WriteResult.Committed(3, true), new WriteResult.Committed(4, false, -17),
-            new WriteResult.ConditionFailed(5), new WriteResult.ConditionFailed(null),
-            new WriteResult.NotANumber(6), new WriteResult.Overflow(7), new WriteResult.Overflow(null),
-            new WriteResult.IdempotencyMismatch(), new WriteResult.NotApplied("full"),
-            new WriteResult.InsufficientStorage("The disk of A is nearly full."),
-            new WriteResult.Unknown("late"),
+            new Outcome.Committed(3, true), new Outcome.Committed(4, false, -17),
+            new Outcome.ConditionFailed(5), new Outcome.ConditionFailed(null),
+            new Outcome.NotANumber(6), new Outcome.Overflow(7), new Outcome.Overflow(null),
+            new Outcome.IdempotencyMismatch(), new Outcome.NotApplied("full"),
+            new Outcome.InsufficientStorage("The disk of A is nearly full."),
+            new Outcome.Unknown("late"),
         ];
         foreach (var write in writes)
         {
@@ -128,21 +128,28 @@ public sealed class PeerCodecTests
     }
 
     [Fact]
-    public void A_forgotten_outcome_is_recognized_in_any_wording_and_as_0_6_sends_it_below_level_5()
+    public void A_cause_travels_as_its_code_whatever_the_reason_says()
     {
-        var reworded = new WriteResult.Unknown("reworded") { IsForgotten = true };
-        Assert.Equal(reworded, Assert.IsType<PeerReply.Written>(Through(new PeerReply.Written(reworded))).Result);
-        var released = new WriteResult.Unknown(
-            "An earlier attempt may have been applied; the entry no longer has its id.");
-        foreach (var with in new Func<WriteResult, PeerReply>[]
-        {
-            result => new PeerReply.Written(result),
-            result => new PeerReply.Stepped(result, null),
-            result => new PeerReply.Recalled(new(result, new(7, new(5)))),
-        })
-        {
-            Assert.Equal(with(released with { IsForgotten = true }), Through(with(released)));
-        }
+        var reasons = new[] { "reworded", ((Outcome.Unknown)Outcome.Forgotten).Reason };
+        var outcomes = from cause in Enum.GetValues<Cause>()
+                       from reason in reasons
+                       from outcome in new Outcome[] { new Outcome.Unknown(reason), new Outcome.NotApplied(reason) }
+                       select outcome with { Cause = cause };
+        foreach (var outcome in outcomes)
+            Assert.All<PeerReply>(
+                [
+                    new PeerReply.Written(outcome), new PeerReply.Stepped(outcome, null),
+                    new PeerReply.Recalled(new(outcome, new(7, new(5)))),
+                ],
+                reply => Assert.Equal(reply, Through(reply)));
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public void An_undecided_change_of_the_voters_travels_as_a_flag(bool isUndecided)
+    {
+        var reply = new PeerReply.VotersChanged(
+            new(default, false, "The change may still take effect: try again.", true, isUndecided));
+        Assert.Equal(reply, Through(reply));
     }
 
     [Fact]

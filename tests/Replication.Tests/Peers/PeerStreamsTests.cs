@@ -53,7 +53,7 @@ public sealed class PeerStreamsTests
         for (var i = 0; i < 4 * PeerStreams.MaxOpen; i++)
             strangers.Add(await transport.OpenAsync(new(Identity, () => default), CancellationToken.None));
         foreach (var node in cluster.Hosts.Keys)
-            Assert.IsType<WriteResult.Committed>(await cluster.SetAsync(node, "k", node));
+            Assert.IsType<Outcome.Committed>(await cluster.SetAsync(node, "k", node));
         Assert.All(cluster["B"].Status.Nodes, node => Assert.True(node.State is "self" or "up", node.State));
         foreach (var stranger in strangers) await stranger.DisposeAsync();
     }

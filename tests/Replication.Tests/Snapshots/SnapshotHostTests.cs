@@ -76,7 +76,7 @@ public sealed class SnapshotHostTests
         using var folder = new TempFolder();
         await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         foreach (var key in new[] { "_/apps/shop/k", "a", "gone", "gone", "gone" }) await SetAsync(cluster, key, "1");
-        var deleted = Assert.IsType<WriteResult.Committed>(await cluster.DeleteAsync("A", "gone"));
+        var deleted = Assert.IsType<Outcome.Committed>(await cluster.DeleteAsync("A", "gone"));
         using var engine = new StoreEngine(
             cluster["B"].Store, cluster["B"].Watches, cluster["B"].Ids, new(), TimeProvider.System);
         foreach (var (application, keys) in new[] { (null, 2), ("shop", 1) })
@@ -91,7 +91,7 @@ public sealed class SnapshotHostTests
     }
 
     private static async Task SetAsync(HostCluster cluster, string key, string text) =>
-        Assert.IsType<WriteResult.Committed>(await cluster["A"].Store
+        Assert.IsType<Outcome.Committed>(await cluster["A"].Store
             .ChangeAsync(Rows.Named(key), Change.Set(cluster["A"].Ids.Next(), Bench.Text(text)), default));
 
     private static async Task<SnapshotPage?> ReadAsync(HostCluster cluster, string at, string prefix, string? cursor) =>

@@ -22,7 +22,7 @@ internal sealed class FakeGrains(string silos) : IKeyGrains
     public TaskCompletionSource<ProposerCall> First { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>The answer to every change.</summary>
-    public TaskCompletionSource<WriteResult> Answer { get; } = new();
+    public TaskCompletionSource<Outcome> Answer { get; } = new();
 
     /// <summary>Once it is set, every call is passed on, as by a real grain.</summary>
     public bool Works { get; set; }

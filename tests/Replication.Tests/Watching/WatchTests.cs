@@ -159,7 +159,7 @@ public sealed class WatchTests : IAsyncLifetime
         await using var quick = await Follower.StartAsync(_cluster["A"]);
         foreach (var round in Enumerable.Range(1, 20))
             foreach (var i in Enumerable.Range(0, 20))
-                Assert.IsType<WriteResult.Committed>(await _cluster.SetAsync("A", $"k{i}", $"{round}"));
+                Assert.IsType<Outcome.Committed>(await _cluster.SetAsync("A", $"k{i}", $"{round}"));
         await quick.SeesAsync("k19=20");
         var last = new Dictionary<string, long>();
         while (last.Count < 20 || last.Values.Any(revision => revision < 20))

@@ -120,7 +120,7 @@ internal static class ErasingScenarios
             s.X, host.Cluster.RetryLog.WithSentAfter(increment with { Age = 100 }), host.Cluster.Clock.Deadline));
         s.Until("the key is erased", () => s.World.Nodes.All(node => node.Disk.Content.Read(s.X)?.Entry is null));
         s.World.Loses = null;
-        Expect(true, retry() is WriteResult.Unknown { IsForgotten: true }, "the retry is forgotten");
+        Expect(true, retry() is Outcome.Unknown { IsForgotten: true }, "the retry is forgotten");
     }
 
     /// <summary>The responsible node finds the row gone at one voter, and must not write the tombstone again.</summary>

@@ -90,7 +90,7 @@ internal sealed class SteadyLoad(ShellWorld world, ShellNode[] nodes)
         var limit = MaxLatency;
         _ask.Change(Dice.Pick(nodes), key, change, result =>
         {
-            var isServed = result is WriteResult.Committed or WriteResult.ConditionFailed;
+            var isServed = result is Outcome.Committed or Outcome.ConditionFailed;
             if (limit is not null && (!isServed || world.Now - sentAt > limit))
                 world.Fail(new(key, $"a change of {key} ends as {result} after {world.Now - sentAt} ms"));
         });

@@ -16,9 +16,9 @@ internal sealed class Attempt(long invoked, OperationKind kind, Key? key, Change
 
     public Change? Change { get; } = change;
     public long Invoked { get; } = invoked;
-    public Outcome Outcome { get; private set; }
+    public Ending Ending { get; private set; }
     public long Revision { get; private set; }
-    public long Returned => Outcome == Outcome.Unknown ? long.MaxValue : _returned;
+    public long Returned => Ending == Ending.Unknown ? long.MaxValue : _returned;
 
     /// <summary>The number that it returned, or that of the value that it returned.</summary>
     public long? Answer { get; private set; }
@@ -41,24 +41,24 @@ internal sealed class Attempt(long invoked, OperationKind kind, Key? key, Change
     public static Value ValueOf(int number) =>
         new(System.Text.Encoding.ASCII.GetBytes($"{number}"), OrleansKv.Value.Json);
 
-    public void End(long now, WriteResult result)
+    public void End(long now, Outcome result)
     {
         _returned = now;
         switch (result)
         {
-            case WriteResult.Committed committed:
-                (Outcome, Revision, _isCreated) = (Outcome.Committed, committed.Revision, committed.Created);
+            case Outcome.Committed committed:
+                (Ending, Revision, _isCreated) = (Ending.Committed, committed.Revision, committed.Created);
                 Answer = committed.Value is { } returned ? ValueNumber(returned) : committed.Number;
                 if (Kind == OperationKind.Increment || committed.Value is not null) _value = (int)Answer!.Value;
                 break;
-            case WriteResult.ConditionFailed failed:
-                (Outcome, Revision) = (Outcome.ConditionFailed, failed.Revision ?? 0);
+            case Outcome.ConditionFailed failed:
+                (Ending, Revision) = (Ending.ConditionFailed, failed.Revision ?? 0);
                 break;
-            case WriteResult.NotApplied or WriteResult.InsufficientStorage:
-            case WriteResult.WrongType: // a late one may meet the JSON that is put when the cluster has healed
+            case Outcome.NotApplied or Outcome.InsufficientStorage:
+            case Outcome.WrongType: // a late one may meet the JSON that is put when the cluster has healed
                 IsVoid = true;
                 break;
-            case WriteResult.Unknown:
+            case Outcome.Unknown:
                 break;
             default:
                 throw new Violation(Key, $"{result} cannot be: every change has its own id");
@@ -69,8 +69,8 @@ internal sealed class Attempt(long invoked, OperationKind kind, Key? key, Change
     {
         _returned = now;
         if (result is ReadResult.Found found)
-            (Outcome, Revision, _value) = (Outcome.Found, found.Revision, ValueNumber(found.Value));
-        else if (result is ReadResult.Absent) Outcome = Outcome.Absent;
+            (Ending, Revision, _value) = (Ending.Found, found.Revision, ValueNumber(found.Value));
+        else if (result is ReadResult.Absent) Ending = Ending.Absent;
         else IsVoid = true;
     }
 
@@ -78,11 +78,11 @@ internal sealed class Attempt(long invoked, OperationKind kind, Key? key, Change
     public void Settle(long now)
     {
         _returned = now;
-        Outcome = Outcome.Settled;
+        Ending = Ending.Settled;
     }
 
     public Operation ToOperation() =>
-        new(Kind, Invoked, Returned, Outcome, Change?.Condition ?? default, _value, Revision, _isCreated,
+        new(Kind, Invoked, Returned, Ending, Change?.Condition ?? default, _value, Revision, _isCreated,
             (int)(Change?.By ?? 0))
         {
             Expected = Expected,

@@ -10,10 +10,10 @@ internal sealed class History(SimulatedWorld world)
     public IReadOnlyList<Attempt> Attempts => _attempts;
 
     /// <summary>Attempts whose client knows how they ended.</summary>
-    public int Known => _attempts.Count(a => a.Outcome != Outcome.Unknown);
+    public int Known => _attempts.Count(a => a.Ending != Ending.Unknown);
 
     /// <summary>Attempts with an unknown outcome.</summary>
-    public int Unknown => _attempts.Count(a => a.Outcome == Outcome.Unknown && !a.IsVoid);
+    public int Unknown => _attempts.Count(a => a.Ending == Ending.Unknown && !a.IsVoid);
 
     public ValueChanges Values { get; } = new(world);
 
@@ -33,11 +33,11 @@ internal sealed class History(SimulatedWorld world)
     public Attempt BeginClear() => Add(new(world.Stamp(), OperationKind.Clear, null, null));
 
     /// <summary>The client was told; what it was told is held against what was chosen.</summary>
-    public void End(Attempt attempt, WriteResult result)
+    public void End(Attempt attempt, Outcome result)
     {
         world.Note(attempt.Key, $"client is told: {attempt.Kind} {attempt.Change?.Id} {result}");
         attempt.End(world.Stamp(), result);
-        if (result is WriteResult.Committed done && attempt is { Key: { } key, Change: { } change })
+        if (result is Outcome.Committed done && attempt is { Key: { } key, Change: { } change })
             world.Acknowledged(key, change, done.Revision);
     }
 
@@ -55,7 +55,7 @@ internal sealed class History(SimulatedWorld world)
     public void SettleClears()
     {
         foreach (var attempt in _attempts)
-            if (attempt is { Kind: OperationKind.Clear, Outcome: Outcome.Unknown, IsEnded: true, IsVoid: false })
+            if (attempt is { Kind: OperationKind.Clear, Ending: Ending.Unknown, IsEnded: true, IsVoid: false })
                 attempt.Settle(world.Stamp());
     }
 
@@ -75,12 +75,12 @@ internal sealed class History(SimulatedWorld world)
 
     /// <summary>Whether a client's delete may have produced this revision.</summary>
     public bool MayBeDeletedAt(Key key, long revision) => ChangesOf(key).Any(a => a.Change!.IsDelete
-        && (a.Outcome == Outcome.Unknown || (a.Outcome == Outcome.Committed && a.Revision >= revision)));
+        && (a.Ending == Ending.Unknown || (a.Ending == Ending.Committed && a.Revision >= revision)));
 
     /// <summary>Whether the end of a time to live that a client has sent may have produced this revision.</summary>
     public bool MayHaveExpiredAt(Key key, long revision)
     {
-        if (ChangesOf(key).Any(a => a.Outcome == Outcome.Committed && a.Revision == revision)) return false;
+        if (ChangesOf(key).Any(a => a.Ending == Ending.Committed && a.Revision == revision)) return false;
         var now = world.Stamp();
         return ChangesOf(key).Any(a => a.TimeToLive?.Between(a.Invoked, now).DueAt < now);
     }
@@ -105,7 +105,7 @@ internal sealed class History(SimulatedWorld world)
     {
         var mine = AttemptsAt(key).ToList();
         foreach (var attempt in mine)
-            if (attempt.Change is null || attempt.Outcome == Outcome.ConditionFailed)
+            if (attempt.Change is null || attempt.Ending == Ending.ConditionFailed)
                 yield return attempt.ToOperation();
         var changes = mine.Where(a => a.Change is not null);
         foreach (var same in changes.GroupBy(a => (a.Change!.Id, a.Change.Fingerprint)))
@@ -119,7 +119,7 @@ internal sealed class History(SimulatedWorld world)
     /// </summary>
     public IEnumerable<Operation> Told(Key key)
     {
-        var others = AttemptsAt(key).Where(a => a.Change is null || a.Outcome == Outcome.ConditionFailed);
+        var others = AttemptsAt(key).Where(a => a.Change is null || a.Ending == Ending.ConditionFailed);
         var changes = _attempts.Where(a => a.Key == key && a.Change is not null).GroupBy(a => a.Change!.Id);
         return others.Select(a => a.ToOperation()).Concat(changes.SelectMany(same => Effects([.. same])));
     }
@@ -130,8 +130,8 @@ internal sealed class History(SimulatedWorld world)
     /// </summary>
     private IEnumerable<Operation> Effects(List<Attempt> same)
     {
-        var revisions = same.Where(a => a.Outcome == Outcome.Committed).Select(a => a.Revision).Distinct().ToList();
-        var unknown = same.Where(a => a is { Outcome: Outcome.Unknown, IsVoid: false }).Select(a => a.ToOperation());
+        var revisions = same.Where(a => a.Ending == Ending.Committed).Select(a => a.Revision).Distinct().ToList();
+        var unknown = same.Where(a => a is { Ending: Ending.Unknown, IsVoid: false }).Select(a => a.ToOperation());
         var effects = revisions.Select(revision => Applied(same, revision)).Concat(unknown);
         if (same.Count(a => a.Change!.Age == 0) > 1) return effects.Concat(Forgotten(same));
         if (same.DistinctBy(a => a.Change!.Age).Count() < same.Count) return effects;
@@ -145,11 +145,11 @@ internal sealed class History(SimulatedWorld world)
     /// id is forgotten. The second takes effect too, and the first, which is still under way, finds its id there.
     /// </summary>
     private IEnumerable<Operation> Forgotten(List<Attempt> same) =>
-        from tellings in same.Where(a => a.Outcome == Outcome.Committed).GroupBy(a => a.Revision)
+        from tellings in same.Where(a => a.Ending == Ending.Committed).GroupBy(a => a.Revision)
         let answered = tellings.Min(a => a.Returned)
         from attempt in tellings.Where(a => a.Invoked < answered).SkipLast(1)
         where MayForget(attempt, answered)
-        select attempt.ToOperation() with { Outcome = Outcome.Settled, Returned = answered, Revision = 0 };
+        select attempt.ToOperation() with { Outcome = Ending.Settled, Returned = answered, Revision = 0 };
 
     /// <summary>A key forgets the id of an attempt only through another change, a clear or an expiry.</summary>
     private bool MayForget(Attempt attempt, long until) => AttemptsAt(attempt.Key!.Value)
@@ -159,7 +159,7 @@ internal sealed class History(SimulatedWorld world)
 
     private static Operation Applied(List<Attempt> same, long revision)
     {
-        var tellings = same.Where(a => a.Outcome == Outcome.Committed && a.Revision == revision).ToList();
+        var tellings = same.Where(a => a.Ending == Ending.Committed && a.Revision == revision).ToList();
         var told = tellings.MinBy(a => a.Returned);
         if (tellings.Find(a => a.Answer != told!.Answer) is { } other)
             throw new Violation(
@@ -167,7 +167,7 @@ internal sealed class History(SimulatedWorld world)
         var operation = (told ?? same[0]).ToOperation() with { Invoked = same.Min(a => a.Invoked) };
         return told is not null
             ? operation
-            : operation with { Outcome = Outcome.Unknown, Returned = long.MaxValue, Revision = revision };
+            : operation with { Outcome = Ending.Unknown, Returned = long.MaxValue, Revision = revision };
     }
 
     private Attempt Add(Attempt attempt)

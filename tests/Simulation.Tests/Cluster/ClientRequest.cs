@@ -7,7 +7,7 @@ internal abstract class ClientRequest(World world, Attempt attempt)
     protected Attempt Attempt { get; } = attempt;
 
     /// <summary>The client knows whether it happened.</summary>
-    public bool IsCertain => Attempt.Outcome != Outcome.Unknown;
+    public bool IsCertain => Attempt.Ending != Ending.Unknown;
 
     /// <param name="then">Called once.</param>
     public void Send(SimulatedNode node, Action then)
@@ -44,7 +44,7 @@ internal abstract class ClientRequest(World world, Attempt attempt)
 
     protected abstract void GaveUp();
 
-    protected void Told(WriteResult result, Action then)
+    protected void Told(Outcome result, Action then)
     {
         if (Attempt.IsEnded) return;
         World.History.End(Attempt, result);
@@ -58,13 +58,13 @@ internal sealed class ChangeRequest(World world, Key key, Change change, Action<
     protected override void Carry(SimulatedStore store, long deadline, Action then) =>
         store.Change(key, change, deadline, result =>
         {
-            if (result is WriteResult.Committed committed) saw(committed.Revision);
+            if (result is Outcome.Committed committed) saw(committed.Revision);
             Told(result, then);
         });
 
-    protected override void Refused() => World.History.End(Attempt, new WriteResult.NotApplied("Refused."));
+    protected override void Refused() => World.History.End(Attempt, new Outcome.NotApplied("Refused."));
 
-    protected override void GaveUp() => World.History.End(Attempt, new WriteResult.Unknown("No answer."));
+    protected override void GaveUp() => World.History.End(Attempt, new Outcome.Unknown("No answer."));
 }
 
 internal sealed class ClearRequest(World world) : ClientRequest(world, world.History.BeginClear())
@@ -72,9 +72,9 @@ internal sealed class ClearRequest(World world) : ClientRequest(world, world.His
     protected override void Carry(SimulatedStore store, long deadline, Action then) =>
         store.Clear(deadline, result => Told(result, then));
 
-    protected override void Refused() => World.History.End(Attempt, new WriteResult.NotApplied("Refused."));
+    protected override void Refused() => World.History.End(Attempt, new Outcome.NotApplied("Refused."));
 
-    protected override void GaveUp() => World.History.End(Attempt, new WriteResult.Unknown("No answer."));
+    protected override void GaveUp() => World.History.End(Attempt, new Outcome.Unknown("No answer."));
 }
 
 internal sealed class GetRequest(World world, Key key, Action<long> saw)

@@ -15,7 +15,7 @@ internal static class FencedEpoch
         var first = Batch.Apply(Entry.Unwritten(1, 0), [new(attempt, long.MaxValue)]);
         var lookup = new OutcomeLookup(attempt.Change.Id, 0, attempt.Fence);
         var closed = Batch.Apply(Entry.Unwritten(2, first.Entry.Revision), [new(lookup, long.MaxValue)]);
-        if (closed.Items[0].Result is not WriteResult.NotApplied { Fenced: { Epoch: 2 } report }
+        if (closed.Items[0].Result is not Outcome.Fenced { Epoch: 2 } report
             || !report.Horizon.Covers(attempt.Fence.Mark))
             return "the scenario has changed";
         return first.IsAltered ? "a change that was applied counts as not applied" : null;

@@ -9,7 +9,7 @@ internal sealed class ProposerHost
     private readonly Life _life;
     private readonly Key _key;
     private readonly Proposer _proposer;
-    private readonly Dictionary<Proposal, Action<WriteResult, Entry?>> _callers = [];
+    private readonly Dictionary<Proposal, Action<Outcome, Entry?>> _callers = [];
     private long _wakesAt = long.MaxValue;
     private long _round;
 
@@ -36,11 +36,11 @@ internal sealed class ProposerHost
 
     public int Pending => _proposer.Pending;
 
-    public void Submit(Change? change, long deadline, Action<WriteResult, Entry?> done)
+    public void Submit(Change? change, long deadline, Action<Outcome, Entry?> done)
     {
         if (!_life.Voters.HasVote) // its boot number, so its terms, may be an earlier life's
         {
-            done(new WriteResult.NotApplied("This node has no vote."), null);
+            done(new Outcome.NotApplied("This node has no vote."), null);
             return;
         }
         var proposal = new Proposal(change, deadline);

@@ -73,7 +73,7 @@ internal static class LowestRevision
 
         var again = Batch.Apply(chosen, [proposal], remembered: 1);
 
-        return again.Items[0].Result is WriteResult.Unknown && !again.IsAltered
+        return again.Items[0].Result is Outcome.Unknown && !again.IsAltered
             ? null
             : $"{Put.Id} was applied at 1 and at {again.Entry.Revision}";
     }

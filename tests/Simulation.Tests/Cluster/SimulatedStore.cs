@@ -10,22 +10,22 @@ namespace OrleansKv.Simulation;
 /// </remarks>
 internal sealed class SimulatedStore(World world, Life life)
 {
-    public void Change(Key key, Change change, long deadline, Action<WriteResult> done)
+    public void Change(Key key, Change change, long deadline, Action<Outcome> done)
     {
         var timed = change with { AsOf = life.WallClock };
         Propose(key, timed, deadline, (result, entry) =>
         {
-            if (result is WriteResult.ConditionFailed && entry is not null && entry.IsOverdue(timed.AsOf))
+            if (result is Outcome.Overdue or Outcome.ConditionFailed && entry?.IsOverdue(timed.AsOf) is true)
                 Expire(key, entry, deadline, _ => Change(key, change, deadline, done));
-            else if (result.MetOverdue()) Change(key, change, deadline, done);
+            else if (result is Outcome.Overdue) Change(key, change, deadline, done);
             else done(result);
         });
     }
 
-    public void Clear(long deadline, Action<WriteResult> done)
+    public void Clear(long deadline, Action<Outcome> done)
     {
         if (life.Voters.HasVote) new ClearRun(world, life, deadline, done).Ask();
-        else done(new WriteResult.NotApplied("This node has no vote."));
+        else done(new Outcome.NotApplied("This node has no vote."));
     }
 
     public void Get(Key key, long deadline, Action<ReadResult> done)
@@ -36,9 +36,9 @@ internal sealed class SimulatedStore(World world, Life life)
             else Propose(key, null, deadline, Identity);
         }).Start(ClearEpochs.Of(key, life.Epoch));
 
-        void Identity(WriteResult result, Entry? entry)
+        void Identity(Outcome result, Entry? entry)
         {
-            if (result is WriteResult.Committed) Show(key, entry, deadline, done);
+            if (result is Outcome.Committed) Show(key, entry, deadline, done);
             else done(new ReadResult.Unavailable($"{result}"));
         }
     }
@@ -58,14 +58,14 @@ internal sealed class SimulatedStore(World world, Life life)
         var change = OrleansKv.Change.Delete(world.NewId(), entry.Revision);
         Propose(key, change, deadline, (result, _) =>
         {
-            if (result is WriteResult.Committed) done(new ReadResult.Absent());
-            else if (result is WriteResult.ConditionFailed && world.Now < deadline) Get(key, deadline, done);
+            if (result is Outcome.Committed) done(new ReadResult.Absent());
+            else if (result is Outcome.ConditionFailed && world.Now < deadline) Get(key, deadline, done);
             else done(new ReadResult.Unavailable("Too late."));
         });
     }
 
     /// <summary>The key's grain, a second activation of it, or a proposer for this one request.</summary>
-    private void Propose(Key key, Change? change, long deadline, Action<WriteResult, Entry?> done)
+    private void Propose(Key key, Change? change, long deadline, Action<Outcome, Entry?> done)
     {
         var owner = world.OwnerOf(key);
         var second = world.Dice.Chance(world.Plan.Duplicate);
@@ -81,7 +81,7 @@ internal sealed class SimulatedStore(World world, Life life)
     /// A call to a grain arrives at most once; what was sent is not carried out by another node as well.
     /// </summary>
     private void Forward(
-        NodeId owner, Key key, Change? change, long deadline, Action<WriteResult, Entry?> done)
+        NodeId owner, Key key, Change? change, long deadline, Action<Outcome, Entry?> done)
     {
         var (isThere, isBack) = (false, false);
         world.Network.Send(life.Node.Id, owner, there =>
@@ -151,7 +151,7 @@ internal sealed class QuorumRead(World world, Life life, Key key, Action<ReadTal
 }
 
 /// <summary>One clear: the highest epoch at a majority, then the next one at a majority.</summary>
-internal sealed class ClearRun(World world, Life life, long deadline, Action<WriteResult> done)
+internal sealed class ClearRun(World world, Life life, long deadline, Action<Outcome> done)
 {
     private int _round;
     private long _highest;
@@ -169,7 +169,7 @@ internal sealed class ClearRun(World world, Life life, long deadline, Action<Wri
     private void Install(long epoch)
     {
         _isSent = true;
-        var committed = new WriteResult.Committed(0, false);
+        var committed = new Outcome.Committed(0, false);
         Round(new Request.InstallEpoch(epoch), () => done(committed), () => Install(epoch));
     }
 
@@ -189,8 +189,8 @@ internal sealed class ClearRun(World world, Life life, long deadline, Action<Wri
             if (round != _round) return;
             _round++; // an answer that comes after this must start nothing
             if (world.Now < deadline) again();
-            else if (_isSent) done(new WriteResult.Unknown("No majority."));
-            else done(new WriteResult.NotApplied("No majority."));
+            else if (_isSent) done(new Outcome.Unknown("No majority."));
+            else done(new Outcome.NotApplied("No majority."));
         });
     }
 

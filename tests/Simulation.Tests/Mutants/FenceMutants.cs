@@ -12,7 +12,7 @@ internal static class FenceMutants
         new("a change without an answer is simply sent again", 100, new Edit(
             typeof(ChangeDispatcher), "CloseFenceAsync", "var closing =",
             """
-            if (!cluster.Clock.IsPast(deadline)) return (new FenceReport(0, fence.Epoch, default).ToResult(), failed);
+            if (!cluster.Clock.IsPast(deadline)) return (new Outcome.Fenced(0, fence.Epoch, default), failed);
             var closing =
             """))
         {

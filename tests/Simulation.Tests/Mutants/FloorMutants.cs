@@ -31,7 +31,7 @@ internal static class FloorMutants
                 """
                 ask = new Request.RaiseFloor(revisionFloor);
                 if (await RetryAsync(() => HighestAsync(ask, RoundEnd(deadline)), deadline) is null)
-                    return new WriteResult.NotApplied("No majority of the replicas answered in time.");
+                    return new Outcome.NotApplied("No majority of the replicas answered in time.");
                 var installed = await RetryAsync(
                 """))
         {

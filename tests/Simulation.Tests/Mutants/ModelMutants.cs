@@ -38,7 +38,7 @@ internal static class ModelMutants
         Again("among random transactions, a get ignores a lock", "transactions"),
         Again("a page believes its own replica", "pages"),
         Seen("a change that was sent times out as not applied", "stranded", new Edit(
-            typeof(Proposal), "Abandon", "new WriteResult.Unknown(reason)", "new WriteResult.NotApplied(reason)")),
+            typeof(Proposal), "Abandon", "new Outcome.Unknown(reason)", "new Outcome.NotApplied(reason)")),
     ];
 
     private static IEnumerable<Mutant> OfTimesToLive =>

@@ -17,7 +17,8 @@ internal static class OperationMutants
             typeof(Condition), "HoldsFor", "ConditionKind.Value => value is not null &&",
             "ConditionKind.Value => value is null ||")),
         new("a condition that held for an overdue value, which its batch replaced, has failed", 500, new Edit(
-            typeof(Batch), "Decide", "IsOverdue = true", "IsOverdue = change.Condition.Tag is null")),
+            typeof(Batch), "Decide", "new Outcome.Overdue()",
+            "change.Condition.Tag is null ? new Outcome.Overdue() : new Outcome.ConditionFailed(Entry.Revision)")),
         new("a value that is returned is not deleted", 100, new Edit(
             typeof(ChangeRules), "Apply", "ChangeKind.GetAndDelete => new(null,",
             "ChangeKind.GetAndDelete => new(entry.Value,")),

@@ -32,10 +32,10 @@ internal static class ReplicationMutants
         .. AgingMutants.All,
         .. ModelMutants.All,
         Rare("a condition fails on an overdue value that its batch removes", "ACreateMeetsAnOverdueValue",
-            new(typeof(Batch), "Decide", "IsOverdue = true", "IsOverdue = false")),
+            new(typeof(Batch), "Decide", "new Outcome.Overdue()", "new Outcome.ConditionFailed(Entry.Revision)")),
         Rare("a reader's clock expires a value by itself", "AReadMeetsAnOverdueValue", new(
             typeof(KeyOperations), "ResultOrExpireAsync", "return await ExpireAsync(key, entry, deadline) switch",
-            "return (await Task.FromResult<WriteResult>(new WriteResult.Committed(0, false))) switch")),
+            "return (await Task.FromResult<Outcome>(new Outcome.Committed(0, false))) switch")),
         Rare("the age of a retry has no slack", "ARetryIsSlow",
             new(typeof(RetryLogCopy), "WithSentAfter", "+ AgeSlack", "")),
         Rare("a repeat whose id is not found is applied", "ARetryIsSlow",

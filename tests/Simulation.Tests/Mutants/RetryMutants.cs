@@ -84,7 +84,7 @@ internal static class RetryMutants
         Wrong("every key keeps every returned value", "AReturnedValueStaysWithItsKey",
             new(typeof(Transactions), "WithReceipts", "_ => false", "_ => true")),
         Wrong("a full disk refuses the retry of a committed transaction", "AFullDiskAnswersRetries",
-            new(typeof(Coordinator), "RunAsync", "WriteResult.InsufficientStorage or", "")),
+            new(typeof(Coordinator), "RunAsync", "Outcome.InsufficientStorage or", "")),
         Wrong("a node without grains never turns to the owner", "TransactionsDoNotStarveAPut",
             new(typeof(OwnerClient), "ChangeAsync", "if (owner == cluster.Self)",
                 "if (owners.ActiveSilos.IsEmpty || owner == cluster.Self)")),
@@ -99,7 +99,7 @@ internal static class RetryMutants
         Wrong("a missing receipt rules out a retry with an age", "BothKindsOfAttemptFindEachOther",
             new(typeof(Receipts), "TransactAsync", "plan.Identity.RepeatAge == TimeSpan.Zero", "receipt > 0")),
         Wrong("a delete on a full disk leaves no receipt", "AFullDiskTakesADeleteOnce",
-            new(typeof(Receipts), "DeleteOnFullDisksAsync", "result is not WriteResult.Committed", "key != default")),
+            new(typeof(Receipts), "DeleteOnFullDisksAsync", "result is not Outcome.Committed", "key != default")),
         Wrong("each attempt of a command claims the version that it sees", "ALateAttemptLeavesALaterPolicyAlone",
             new(typeof(CommandReceipt), "ClaimAsync", "|| (!isAlone && Version != version)", "")),
     ];

@@ -28,8 +28,8 @@ internal static class RuleMutants
         Wrong("a read of a newer epoch is answered before the epoch is stored", "AReplicaCrashesAfterARead", new Edit(
             typeof(Replica), "Handle", "isQuestion && request.Epoch <= Disk.State.Epoch", "isQuestion")),
         Wrong("absent is answered although the expiry was not committed", "AValueIsRenewedDuringARead", new Edit(
-            typeof(SimulatedStore), "Expire", "if (result is WriteResult.Committed) done(new ReadResult.Absent());",
-            "if (result is not WriteResult.NotApplied) done(new ReadResult.Absent());")),
+            typeof(SimulatedStore), "Expire", "if (result is Outcome.Committed) done(new ReadResult.Absent());",
+            "if (result is not Outcome.NotApplied) done(new ReadResult.Absent());")),
     ];
 
     private static Mutant Wrong(string name, string scenario, params Edit[] edits) =>

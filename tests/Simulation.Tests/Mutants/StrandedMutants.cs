@@ -44,7 +44,7 @@ internal static class StrandedMutants
             new Edit(typeof(SettledReads), "GetAsync", "is { } held &&", "is { Span: < 0 } held &&")),
 
         Wrong("a clear is installed without being chosen", "AClearThatOneNodeInstalledIsFinished", new Edit(
-            typeof(Clearing), "RunAsync", "await ChooseAsync(next, deadline)", "(next, default(WriteResult))")),
+            typeof(Clearing), "RunAsync", "await ChooseAsync(next, deadline)", "(next, default(Outcome))")),
         Wrong("the survivors do not install a chosen clear", "AClearThatOneNodeInstalledIsFinished", new Edit(
             typeof(ControlKeySettler), "CheckAsync", "_clearTarget > cluster.Terms.Epoch", "_clearTarget < 0")),
         Wrong("a listing shows a clear that no majority knows", "AClearThatAListingShowedIsFinal",
@@ -71,7 +71,7 @@ internal static class StrandedMutants
             new Edit(typeof(AccessControl), "ChangeAsync", "settles: true", "settles: false")),
         Wrong("a read shows that a policy is set already", "APolicyThatWasSetAgainStays",
             new Edit(typeof(PolicyEdits), "WriteAsync", "if (changesNothing && table.Version == 0)",
-                "if (changesNothing) return new WriteResult.Committed(table.Version, false); if (changesNothing)")),
+                "if (changesNothing) return new Outcome.Committed(table.Version, false); if (changesNothing)")),
         Wrong("a slow edit overwrites a later one", "ASlowPolicyLosesToALaterOne",
             new Edit(typeof(PolicyEdits), "WriteAsync", "|| cluster.Clock.IsPast(firstDeadline)", "")),
         Wrong("a change of the voters begins after a pause", "APausedNodeDropsItsCommands",

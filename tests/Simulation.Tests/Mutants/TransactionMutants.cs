@@ -52,7 +52,7 @@ internal static class TransactionMutants
             typeof(GroupExecution), "CommitAsync", "if (hasWon is not true)",
                 "if (hasWon is not true && writes.Count > 0)")),
         Wrong("an unknown commit is only read", "AnUnknownCommitIsSettled", new Edit(
-            typeof(SlotPool), "DecideAsync", "if (first.Result is not WriteResult.Unknown)",
+            typeof(SlotPool), "DecideAsync", "if (first.Result is not Outcome.Unknown)",
             """
             if (await Reads.QuorumRead.RunAsync(cluster, execution.SlotKey, new(cluster.Clock.Now + 5)) is var read
                 && !(read?.Entry?.Revision > execution.Revision))

@@ -57,12 +57,12 @@ internal static class ClockStepScenarios
             return true;
         });
         s.SetClocks(-Minute);
-        Expect(true, Send(first with { Age = 500 }) is WriteResult.Committed, "the retry is applied");
+        Expect(true, Send(first with { Age = 500 }) is Outcome.Committed, "the retry is applied");
         s.Pass(21_000);
         s.DropIds(1);
-        Expect(1, (Send(first) as WriteResult.Committed)?.Revision, "the revision of the first attempt");
+        Expect(1, (Send(first) as Outcome.Committed)?.Revision, "the revision of the first attempt");
 
-        WriteResult Send(Change change) => s.Do(s.A, host => host.Store.ChangeAsync(Counter, change, default).AsTask());
+        Outcome Send(Change change) => s.Do(s.A, host => host.Store.ChangeAsync(Counter, change, default).AsTask());
     }
 
     /// <summary>A retry whose first attempt was lost arrives before the node has measured the clocks again.</summary>

@@ -129,14 +129,14 @@ internal static class ReceiptScenarios
         Expect(Forgotten, s.Attempt(s.B, id, Keep(2)), "the late attempt");
         Expect(9, s.Do(s.C, host => host.Store.Histories.ReadPoliciesAsync(default))!.Policies[0].Count, "the policy");
 
-        static Func<StoreEngine, Caller, ValueTask<Result<WriteResult>>> Keep(int count) =>
+        static Func<StoreEngine, Caller, ValueTask<Result<Outcome>>> Keep(int count) =>
             (engine, caller) => engine.SetPolicyAsync(caller, new("config/", count), default);
     }
 
     /// <summary>Runs one attempt of a command, without storing its answer.</summary>
     private static string Attempt(
         this TransactionScript s, ShellNode node, OperationId id,
-        Func<StoreEngine, Caller, ValueTask<Result<WriteResult>>> command) => s.Do(node, async host =>
+        Func<StoreEngine, Caller, ValueTask<Result<Outcome>>> command) => s.Do(node, async host =>
     {
         var receipt = EngineOf(host).ReceiptOf(id)!;
         await receipt.RefreshAsync();

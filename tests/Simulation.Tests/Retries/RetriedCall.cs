@@ -46,7 +46,7 @@ internal sealed class RetriedCall
     public static RetriedCall Of(string name, TransactionRequest request) => new(name, async (frontEnd, id, hangUp) =>
         (await frontEnd.Engine.TransactAsync(Anyone, request with { Idempotency = id }, _ => 0, hangUp)).Value
             is var ended
-        && ended?.Result is WriteResult.Committed
+        && ended?.Result is Outcome.Committed
             ? $"done {string.Join(", ", ended.Results.Select(result => TextOf(result.Written)))}"
             : TextOf(ended?.Result));
 
@@ -59,7 +59,7 @@ internal sealed class RetriedCall
         {
             { Refusal: not null } => Refused,
             { Value: null } => "done",
-            { Value: (WriteResult.Committed, { } job) } => $"done {TextOf(job.Entry.Value)}",
+            { Value: (Outcome.Committed, { } job) } => $"done {TextOf(job.Entry.Value)}",
             { Value.Outcome: var other } => TextOf(other),
         });
 
@@ -84,11 +84,11 @@ internal sealed class RetriedCall
         }
     }
 
-    public static string TextOf(WriteResult? result) => result switch
+    public static string TextOf(Outcome? result) => result switch
     {
-        WriteResult.Committed done => $"done {done.Number}{TextOf(done.Value)} at {done.Revision}",
-        WriteResult.Unknown { IsForgotten: var isForgotten } => isForgotten ? Forgotten : Unknown,
-        WriteResult.InsufficientStorage => Full,
+        Outcome.Committed done => $"done {done.Number}{TextOf(done.Value)} at {done.Revision}",
+        Outcome.Unknown { IsForgotten: var isForgotten } => isForgotten ? Forgotten : Unknown,
+        Outcome.InsufficientStorage => Full,
         _ => Refused,
     };
 

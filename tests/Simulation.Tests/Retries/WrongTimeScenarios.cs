@@ -236,18 +236,18 @@ internal static class WrongTimeScenarios
         s.World.Heal();
         lease();
         Expect(true, s.Chosen(s.X).ExpiresAt <= s.World.LatestClock + Minute, "the lease ends in time");
-        Expect(true, StartAheadWithoutB()() is WriteResult.NotApplied, "a change is refused while B may only be slow");
+        Expect(true, StartAheadWithoutB()() is Outcome.NotApplied, "a change is refused while B may only be slow");
         s.Pass(5000);
-        Expect(true, s.Lease(s.C) is WriteResult.Committed, "a change is served without the third clock");
+        Expect(true, s.Lease(s.C) is Outcome.Committed, "a change is served without the third clock");
 
         s.World.Heal();
         s.B.Crash();
         s.C.Crash();
         s.C.Start();
         s.Until("C is ready", () => s.C.Host!.IsReady);
-        Expect(true, s.Lease(s.C) is WriteResult.Committed, "the first change is served if B refuses connections");
+        Expect(true, s.Lease(s.C) is Outcome.Committed, "the first change is served if B refuses connections");
 
-        Func<WriteResult> StartAheadWithoutB()
+        Func<Outcome> StartAheadWithoutB()
         {
             s.C.Crash();
             s.C.SetClock(Year);
@@ -267,7 +267,7 @@ internal static class WrongTimeScenarios
         s.World.WithoutPongs = s.B;
         s.Start(s.C);
         s.World.Loop.After(2 * Quiet.Timing.Operation, () => s.World.WithoutPongs = null);
-        var isServed = Enumerable.Range(0, 4).Any(_ => s.Lease(s.C) is WriteResult.Committed);
+        var isServed = Enumerable.Range(0, 4).Any(_ => s.Lease(s.C) is Outcome.Committed);
         Expect(true, isServed, "the lease is served");
         Expect(true, s.Chosen(s.X).ExpiresAt <= s.World.LatestClock + Minute, "the lease ends in time");
     }
@@ -330,9 +330,9 @@ internal static class WrongTimeScenarios
         s.DropIds(1);
         var retry = first with { Age = s.World.Now - sent, SentAfter = s.World.EarliestClock };
         s.Pass(3000); // in the network
-        Expect(true, Send(retry) is WriteResult.Unknown { IsForgotten: true }, "the retry is forgotten");
+        Expect(true, Send(retry) is Outcome.Unknown { IsForgotten: true }, "the retry is forgotten");
 
-        WriteResult Send(Change change) => s.Do(s.A, host => host.Store.ChangeAsync(Counter, change, default).AsTask());
+        Outcome Send(Change change) => s.Do(s.A, host => host.Store.ChangeAsync(Counter, change, default).AsTask());
     }
 
     private static void LeasesAndLocksEndAfterAStepBack(TransactionScript s)
@@ -349,7 +349,7 @@ internal static class WrongTimeScenarios
     }
 
     /// <summary>Has the node itself propose a value of X that lives for 30 seconds.</summary>
-    private static WriteResult Lease(this TransactionScript s, ShellNode node)
+    private static Outcome Lease(this TransactionScript s, ShellNode node)
     {
         var put = Change.Set(s.World.NewId(), Attempt.ValueOf(1)) with { Ttl = 30_000 };
         return s.Do(node, host => host.Operations.Keys.ChangeAsync(s.X, put, host.Cluster.Clock.Deadline));

@@ -58,7 +58,7 @@ internal sealed class ShareProposer(ShareWalk walk, ShareNode node, Key key)
     {
         foreach (var effect in _proposer.TakeEffects())
             if (effect is Effect.Broadcast send) Broadcast(send);
-            else if (effect is Effect.Complete { Result: WriteResult.Committed done, Proposal.Change: { } change })
+            else if (effect is Effect.Complete { Result: Outcome.Committed done, Proposal.Change: { } change })
                 walk.Acknowledged(key, change, done.Revision);
     }
 

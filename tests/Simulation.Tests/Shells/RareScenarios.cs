@@ -88,7 +88,7 @@ internal static class RareScenarios
             _ = keys.StepAsync(s.X, new ValueExpiry(s.World.NewId(), new(1)), deadline);
             return await created;
         });
-        Expect(true, result is WriteResult.Committed, $"the create ends as {result}");
+        Expect(true, result is Outcome.Committed, $"the create ends as {result}");
     }
 
     /// <summary>A slower clock could show the value again, unless its tombstone is chosen first (rule R25).</summary>

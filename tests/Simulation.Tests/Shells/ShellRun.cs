@@ -232,7 +232,7 @@ internal sealed class ShellRun : ISimulation
         foreach (var node in up)
             foreach (var key in _world.Keys)
             {
-                Demand(key, done => _ask.Change(node, key, _world.NewPut(), r => done(r is WriteResult.Committed)));
+                Demand(key, done => _ask.Change(node, key, _world.NewPut(), r => done(r is Outcome.Committed)));
                 Demand(key, done => _ask.Get(node, key, r => done(r is not ReadResult.Unavailable)));
             }
     }

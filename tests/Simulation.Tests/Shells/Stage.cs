@@ -65,7 +65,7 @@ internal sealed class Stage
         var id = World.NewId();
         var change = number is { } value ? Change.Set(id, Attempt.ValueOf(value)) : Change.Delete(id);
         var result = Ask(at, host => host.Operations.Keys.ChangeAsync(key, change, host.Cluster.Clock.Deadline));
-        return (result as WriteResult.Committed)?.Revision ?? throw new Violation(key, $"a write ends as {result}");
+        return (result as Outcome.Committed)?.Revision ?? throw new Violation(key, $"a write ends as {result}");
     }
 
     /// <param name="number">The value that the key must have; null: none.</param>

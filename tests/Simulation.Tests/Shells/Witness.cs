@@ -46,7 +46,7 @@ internal sealed class Witness(ShellWorld world)
     }
 
     /// <summary>A client was answered that its change did nothing. Unless it asks again, that must stay true.</summary>
-    public void Refused(Key key, Change change, WriteResult answer) => _atTheEnd.Add(() =>
+    public void Refused(Key key, Change change, Outcome answer) => _atTheEnd.Add(() =>
     {
         if (_requests[change.Id] == 1 && Revisions(key, change) is [var revision, ..])
             InnerChecks.Fail(key, $"{change.Id} was answered with {answer}, and applied at {revision}");

@@ -28,7 +28,7 @@ internal static class ColdKeyScenarios
             Evict(script, ReadTime);
             var put = script.World.NewPut() with { Value = Attempt.ValueOf(value) };
             var written = script.Do(node, host => host.Store.ChangeAsync(script.X, put, default).AsTask());
-            Expect(true, written is WriteResult.Committed, "the put succeeds");
+            Expect(true, written is Outcome.Committed, "the put succeeds");
             foreach (var consistency in new[] { Consistency.Linearizable, Consistency.Local })
             {
                 Evict(script, ReadTime);
@@ -37,7 +37,7 @@ internal static class ColdKeyScenarios
             }
             Evict(script, ReadTime);
             var transacted = script.Transact(node, _ => Task.FromResult<int[]>([0, 0]))();
-            Expect(true, transacted is WriteResult.Committed, "the transaction commits");
+            Expect(true, transacted is Outcome.Committed, "the transaction commits");
         }
     }
 
@@ -50,7 +50,7 @@ internal static class ColdKeyScenarios
         script.Put(script.Y, 2);
         Expect("2", script.Get(script.Y), "the hot key");
         Expect(true, script.World.Now - began < ReadTime, "the hot key has waited for no read");
-        Expect(true, cold() is WriteResult.Committed, "the put of the cold key succeeds");
+        Expect(true, cold() is Outcome.Committed, "the put of the cold key succeeds");
     }
 
     /// <summary>
@@ -78,7 +78,7 @@ internal static class ColdKeyScenarios
         var timing = script.World.Plan.Timing;
         var latest = script.World.Now + timing.Operation + (3 * timing.Round);
         // If the sender gives up on the owner, no other node can read the row to find out what happened.
-        Expect(true, script.BeginPut(script.X, 2)() is WriteResult.NotApplied or WriteResult.Unknown, "the put fails");
+        Expect(true, script.BeginPut(script.X, 2)() is Outcome.NotApplied or Outcome.Unknown, "the put fails");
         Expect(true, script.World.Now <= latest, "the put ends in time");
         Expect(true, script.Read(script.X) is ReadResult.Unavailable, "the get is refused");
         script.Put(script.Y, 3);

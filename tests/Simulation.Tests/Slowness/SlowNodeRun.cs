@@ -201,7 +201,7 @@ internal sealed class SlowNodeRun
         foreach (var key in _world.Keys)
         {
             Demand("a put", async host =>
-                await host.Store.ChangeAsync(key, _world.NewPut(), default) is WriteResult.Committed);
+                await host.Store.ChangeAsync(key, _world.NewPut(), default) is Outcome.Committed);
             Demand("a get", async host =>
                 await host.Store.GetAsync(key, Consistency.Linearizable, default) is ReadResult.Found);
         }
@@ -211,7 +211,7 @@ internal sealed class SlowNodeRun
         Expect(true, _world.Now - listedAt < _world.Plan.Timing.Hedge, "the listing needs no hedged request");
         var began = _world.Now;
         var result = _script.Transact(node, _ => Task.FromResult<int[]>([1, 2]))();
-        DemandInTime("a transaction", result is WriteResult.Committed, began);
+        DemandInTime("a transaction", result is Outcome.Committed, began);
         _script.Pass(300);
 
         void Demand(string what, Func<ReplicaHost, Task<bool>> call)

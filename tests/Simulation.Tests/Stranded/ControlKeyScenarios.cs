@@ -45,7 +45,7 @@ internal static class ControlKeyScenarios
     private static void AClearAfterManyOthersNeverHappens(Stage stage)
     {
         for (var i = 0; i < Limits.AppliedChanges + 2; i++)
-            Expect(true, stage.Ask('A', ClearAsync) is WriteResult.Committed, "a clear succeeds");
+            Expect(true, stage.Ask('A', ClearAsync) is Outcome.Committed, "a clear succeeds");
         AClearThatOneNodeAcceptedNeverHappens(stage);
     }
 
@@ -136,9 +136,9 @@ internal static class ControlKeyScenarios
         var put = Change.Set(stage.World.NewId(), Attempt.ValueOf(2));
         var result = stage.Ask('A', host => host.Store.ChangeAsync(X, put, default).AsTask());
         stage.Pass(Stranding.AWhile);
-        stage.Expect('A', X, result is WriteResult.Committed ? 2 : null);
+        stage.Expect('A', X, result is Outcome.Committed ? 2 : null);
         result = stage.Ask('A', host => host.Store.ChangeAsync(X, put, default).AsTask());
-        Expect(true, result is WriteResult.Committed, $"a put after the clear ends as {result}");
+        Expect(true, result is Outcome.Committed, $"a put after the clear ends as {result}");
     }
 
     /// <summary>A majority has installed the clear, but C has only its target when all nodes crash.</summary>
@@ -156,7 +156,7 @@ internal static class ControlKeyScenarios
         stage.Until("C is ready", () => stage['C'].Host!.IsReady);
         var put = Change.Set(stage.World.NewId(), Attempt.ValueOf(2));
         var result = stage.Ask('C', host => host.Store.ChangeAsync(X, put, default).AsTask());
-        Expect(true, result is WriteResult.Committed, $"a put at a ready node ends as {result}");
+        Expect(true, result is Outcome.Committed, $"a put at a ready node ends as {result}");
         stage.Pass(Stranding.AWhile);
         stage.Expect('A', X, 2);
     }
@@ -169,9 +169,9 @@ internal static class ControlKeyScenarios
         stage.Pass(7000);
         var table = new TokenTable([]).ToValue()!;
         var written = stage.Ask('A', host => host.SystemKeys.CompareAndSetAsync(TokenTable.Name, table, null, default));
-        Expect(true, written is WriteResult.NotApplied, $"a write of the tokens ends as {written}");
-        Expect(false, stage.Ask('A', host => CreateTokenAsync(host, "late")) is WriteResult.Committed, "a token");
-        Expect(true, stage.Ask('A', host => KeepAsync(host, 1)) is WriteResult.NotApplied, "a policy is refused");
+        Expect(true, written is Outcome.NotApplied, $"a write of the tokens ends as {written}");
+        Expect(false, stage.Ask('A', host => CreateTokenAsync(host, "late")) is Outcome.Committed, "a token");
+        Expect(true, stage.Ask('A', host => KeepAsync(host, 1)) is Outcome.NotApplied, "a policy is refused");
         Expect(true, stage.TryBegin('A', VoterChange.To(Stage.Set("AB"))) is not null, "a removal is refused");
     }
 
@@ -186,11 +186,11 @@ internal static class ControlKeyScenarios
         stage['A'].Process!.Run(() => slow = SetAsync(stage['A'].Host!, edited));
         stage.Pass(1600);
         Expect(false, slow!.IsCompleted, "the slow edit has ended");
-        Expect(true, stage.Ask('B', host => SetAsync(host, old)) is WriteResult.Committed, "the policies are reset");
+        Expect(true, stage.Ask('B', host => SetAsync(host, old)) is Outcome.Committed, "the policies are reset");
         stage.Until("the slow edit ends", () => slow.IsCompleted);
         Expect(20, stage.Ask('B', host => host.Store.Histories.ReadPoliciesAsync(default))?.Policies[0].Count, "count");
 
-        static Task<WriteResult> SetAsync(ReplicaHost host, IEnumerable<HistoryPolicy> policies) =>
+        static Task<Outcome> SetAsync(ReplicaHost host, IEnumerable<HistoryPolicy> policies) =>
             host.Store.Histories.EditPoliciesAsync(_ => PolicyTable.Of(policies), default);
     }
 
@@ -205,7 +205,7 @@ internal static class ControlKeyScenarios
     private static void AStrandedTokenNeverWorks(Stage stage)
     {
         for (var i = 0; i < Limits.AppliedChanges + 2; i++)
-            Expect(true, stage.Ask('A', host => CreateTokenAsync(host, $"t{i}")) is WriteResult.Committed, "created");
+            Expect(true, stage.Ask('A', host => CreateTokenAsync(host, $"t{i}")) is Outcome.Committed, "created");
         stage.Strand(ControlKeys.Tokens, host => CreateTokenAsync(host, "stranded"));
         stage.Pass(Stranding.AWhile);
         stage.Return();
@@ -241,7 +241,7 @@ internal static class ControlKeyScenarios
 
     private static void APolicyThatWasSetAgainStays(Stage stage) => NarrowAPolicy(stage, () =>
     {
-        Expect(true, stage.Ask('B', host => KeepAsync(host, 20)) is WriteResult.Committed, "the policy is set again");
+        Expect(true, stage.Ask('B', host => KeepAsync(host, 20)) is Outcome.Committed, "the policy is set again");
         ReturnInPlaceOfC(stage);
     });
 
@@ -356,12 +356,12 @@ internal static class ControlKeyScenarios
         Expect(true, found.Refusal is Refusal.WrongToken, "the stranded token is refused");
     }
 
-    private static Task<WriteResult> ClearAsync(ReplicaHost host) => host.Store.ClearAsync(0, default).AsTask();
+    private static Task<Outcome> ClearAsync(ReplicaHost host) => host.Store.ClearAsync(0, default).AsTask();
 
-    private static async Task<WriteResult> CreateTokenAsync(ReplicaHost host, string name) =>
+    private static async Task<Outcome> CreateTokenAsync(ReplicaHost host, string name) =>
         (await EngineOf(host).Access.CreateAsync(Admin, new(name, TokenTable.HashOf(name), Role.Admin), default)).Value;
 
-    private static async Task<WriteResult> KeepAsync(ReplicaHost host, int count) =>
+    private static async Task<Outcome> KeepAsync(ReplicaHost host, int count) =>
         (await EngineOf(host).SetPolicyAsync(Admin, new("", count, null), default)).Value;
 
     private static StoreEngine EngineOf(ReplicaHost host) =>

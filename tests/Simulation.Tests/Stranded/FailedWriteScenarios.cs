@@ -72,7 +72,7 @@ internal static class FailedWriteScenarios
             foreach (var (key, number) in keys.Zip(before)) stage.Expect(stage.World.Dice.Pick(readers), key, number);
             stage.Pass(Stranding.AWhile / 10);
         }
-        Expect(false, results.Any(result => result is { IsCompleted: true, Result: WriteResult.Committed }), "success");
+        Expect(false, results.Any(result => result is { IsCompleted: true, Result: Outcome.Committed }), "success");
         foreach (var key in keys)
             Expect(stage['C'].Disk.Shows(key).Item1, stage['A'].Disk.Shows(key).Item1, $"A's ballot of {key}");
     }
@@ -161,7 +161,7 @@ internal static class FailedWriteScenarios
     {
         var increment = Change.Increment(stage.World.NewId(), 10);
         var result = stage.Ask('A', host => host.ProposeAsync(key, increment));
-        Expect(true, result is WriteResult.Committed, $"an increment ends as {result}");
+        Expect(true, result is Outcome.Committed, $"an increment ends as {result}");
         stage.Expect('B', key, 11);
     }
 
@@ -296,7 +296,7 @@ internal static class FailedWriteScenarios
         stage.Write('A', keys[0], 1);
         stage.Pass(100);
         var node = stage['A'];
-        var results = new List<Task<WriteResult>>();
+        var results = new List<Task<Outcome>>();
         stage.World.Isolated = node.Id;
         stage.World.Network.BreakAll(node.Process!);
         node.Process!.Run(() => results.AddRange(keys.Select(key =>
@@ -305,7 +305,7 @@ internal static class FailedWriteScenarios
         stage.Reconnect();
         stage.Until("A answers", () => results.TrueForAll(result => result.IsCompleted));
         foreach (var result in results)
-            Expect(true, result.Result is WriteResult.Committed, $"an increment ends as {result.Result}");
+            Expect(true, result.Result is Outcome.Committed, $"an increment ends as {result.Result}");
         stage.Expect('B', keys[0], 11);
         stage.Expect('B', keys[1], 10);
     }
@@ -328,10 +328,10 @@ internal static class FailedWriteScenarios
     }
 
     /// <summary>Proposes the changes at A, and takes A away once it alone has stored them.</summary>
-    private static List<Task<WriteResult>> Strand(Stage stage, (Key Key, Change Change)[] changes, Action leave)
+    private static List<Task<Outcome>> Strand(Stage stage, (Key Key, Change Change)[] changes, Action leave)
     {
         var node = stage['A'];
-        var results = new List<Task<WriteResult>>();
+        var results = new List<Task<Outcome>>();
         stage.Strand(
             host =>
             {

@@ -30,7 +30,7 @@ internal static class KeyScenarios
     private static void OutliveAStrandedExpiry(Stage stage, Change later)
     {
         stage.Strand(X, host => host.ProposeAsync(X, Put(stage, 2) with { TimeToLive = TimeSpan.FromSeconds(1) }));
-        var acknowledged = stage.Ask('B', host => host.ProposeAsync(X, later)) as WriteResult.Committed;
+        var acknowledged = stage.Ask('B', host => host.ProposeAsync(X, later)) as Outcome.Committed;
         Expect(stage['A'].Disk.Content.Read(X)!.Entry!.Revision, acknowledged?.Revision, "the later put's revision");
         stage.Pass(Stranding.AWhile);
 
@@ -47,13 +47,13 @@ internal static class KeyScenarios
         Key[] keys = [X, .. Enumerable.Range(0, 10).Select(i => Key.From($"other{i}"))];
         var large = new Value(new byte[2000], Value.Binary);
         stage.Ask('A', host => host.ProposeAsync(X, Change.Set(stage.World.NewId(), large)));
-        Expect(true, stage.Ask('A', host => stage.TransactAsync(host, keys)) is WriteResult.TooLong, "too large");
+        Expect(true, stage.Ask('A', host => stage.TransactAsync(host, keys)) is Outcome.TooLong, "too large");
         stage.Crash("A");
         stage.Write('B', X, 1);
         stage.World.HidesChanges = true;
         stage.Return();
         var result = stage.Ask('A', host => stage.TransactAsync(host, keys));
-        Expect(true, result is WriteResult.Committed, $"a small transaction ends as {result}");
+        Expect(true, result is Outcome.Committed, $"a small transaction ends as {result}");
     }
 
     /// <summary>A has missed the value, and only B has its tombstone, so "absent" is not chosen yet.</summary>

@@ -51,7 +51,7 @@ internal static class Stranding
     }
 
     /// <summary>Writes the first two keys, in a transaction that may read 1,000 bytes.</summary>
-    public static Task<WriteResult> TransactAsync(this Stage stage, ReplicaHost host, Key[] keys)
+    public static Task<Outcome> TransactAsync(this Stage stage, ReplicaHost host, Key[] keys)
     {
         var writes = new TransactionDecision([new(0, Attempt.ValueOf(7)), new(1, Attempt.ValueOf(8))], new byte[1]);
         var plan = new TransactionPlan(keys, new HashSet<int> { 0, 1 }, (_, _) => new(writes))
@@ -93,6 +93,6 @@ internal static class Stranding
     }
 
     /// <summary>Proposes a change at this node, whichever node owns the key.</summary>
-    public static Task<WriteResult> ProposeAsync(this ReplicaHost host, Key key, Change change) =>
+    public static Task<Outcome> ProposeAsync(this ReplicaHost host, Key key, Change change) =>
         host.Operations.Keys.ChangeAsync(key, change, host.Cluster.Clock.Deadline);
 }

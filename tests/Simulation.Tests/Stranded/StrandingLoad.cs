@@ -144,7 +144,7 @@ internal sealed class StrandingLoad(ShellWorld world)
         var ttl = Dice.Chance(shortLived) ? Dice.Between(100, 1000) : Dice.Pick(0, LongLife);
         _ask.Change(node, key, change.IsDelete ? change : change with { Ttl = ttl }, result =>
         {
-            if (result is WriteResult.Committed committed) _revisions[key] = committed.Revision;
+            if (result is Outcome.Committed committed) _revisions[key] = committed.Revision;
         });
     }
 

@@ -64,7 +64,7 @@ public sealed class Linearizability
     /// <summary>The history at that moment: what was not answered yet may have happened or not.</summary>
     private static IEnumerable<Operation> Until(IEnumerable<Operation> operations, long time) => operations
         .Where(o => o.Invoked < time && (o.Returned <= time || !RegisterState.IsQuery(o)))
-        .Select(o => o.Returned <= time ? o : o with { Outcome = Outcome.Unknown, Returned = long.MaxValue });
+        .Select(o => o.Returned <= time ? o : o with { Outcome = Ending.Unknown, Returned = long.MaxValue });
 
     private bool Search(OperationSet done, RegisterState state)
     {
@@ -83,7 +83,7 @@ public sealed class Linearizability
             for (var i = first; i < end; i++)
             {
                 if (!MayBeNext(i, done, limit)) continue;
-                if (_operations[i].Outcome == Outcome.Settled && Search(done.With(i), state)) return true;
+                if (_operations[i].Outcome == Ending.Settled && Search(done.With(i), state)) return true;
                 if (state.After(_operations[i], limit) is { } next && Search(done.With(i), next)) return true;
             }
             return false;

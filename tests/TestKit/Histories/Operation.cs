@@ -15,7 +15,7 @@ public sealed record Operation(
     OperationKind Kind,
     long Invoked,
     long Returned,
-    Outcome Outcome,
+    Ending Outcome,
     Condition Condition = default,
     int Value = 0,
     long Revision = 0,
@@ -31,7 +31,7 @@ public sealed record Operation(
     /// <summary>The expiry that a read has shown with its value.</summary>
     public long ExpiresAt { get; init; } = Expiry.Never;
 
-    public bool IsOptional => Outcome == Outcome.Unknown;
+    public bool IsOptional => Outcome == Ending.Unknown;
 
     public override string ToString()
     {
@@ -45,7 +45,7 @@ public sealed record Operation(
     }
 }
 
-public enum Outcome
+public enum Ending
 {
     /// <summary>No answer: it may take effect once, at any later time, or never.</summary>
     Unknown,

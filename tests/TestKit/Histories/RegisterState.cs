@@ -34,12 +34,12 @@ public readonly record struct RegisterState(int Value, long Revision, bool IsExa
     public RegisterState? After(Operation o, long latest) => (o.Kind, o.Outcome) switch
     {
         (OperationKind.Clear, _) => new(0, Revision, false),
-        (OperationKind.Get, Outcome.Absent) => Value == 0 ? this : null,
-        (OperationKind.Get, Outcome.Found) => Find(o),
+        (OperationKind.Get, Ending.Absent) => Value == 0 ? this : null,
+        (OperationKind.Get, Ending.Found) => Find(o),
         _ when MustMissOverdueValue(o) && Expiry?.HasPassed(o.Invoked) is true => null,
-        (_, Outcome.ConditionFailed) => Refuse(o),
-        (_, Outcome.Committed) => Change(o)?.With(ExpiryAfter(o, latest)),
-        (_, Outcome.Unknown or Outcome.Settled) => ChangeUnseen(o)?.With(ExpiryAfter(o, latest)),
+        (_, Ending.ConditionFailed) => Refuse(o),
+        (_, Ending.Committed) => Change(o)?.With(ExpiryAfter(o, latest)),
+        (_, Ending.Unknown or Ending.Settled) => ChangeUnseen(o)?.With(ExpiryAfter(o, latest)),
         _ => throw new InvalidOperationException($"{o} is no operation."),
     };
 
@@ -48,7 +48,7 @@ public readonly record struct RegisterState(int Value, long Revision, bool IsExa
 
     /// <summary>Nothing changes: it may as well happen as soon as it can.</summary>
     public static bool IsQuery(Operation o) =>
-        o.Kind == OperationKind.Get || o.Outcome == Outcome.ConditionFailed;
+        o.Kind == OperationKind.Get || o.Outcome == Ending.ConditionFailed;
 
     /// <summary>The number of a value that consists of two parts: another one for every order of parts.</summary>
     public static int Joined(int first, int second) => unchecked((first * 31) + second);
@@ -64,7 +64,7 @@ public readonly record struct RegisterState(int Value, long Revision, bool IsExa
     /// each other, whenever they were sent.
     /// </summary>
     private static bool MustMissOverdueValue(Operation change) =>
-        change.Outcome is Outcome.ConditionFailed or Outcome.Committed;
+        change.Outcome is Ending.ConditionFailed or Ending.Committed;
 
     private RegisterState? Find(Operation read)
     {

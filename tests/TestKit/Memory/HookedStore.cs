@@ -11,7 +11,7 @@ public sealed class HookedStore(MemoryStore inner) : IKeyValueStore
     public MemoryStore Inner => inner;
 
     /// <summary>Stands around each change: it gets the key, the change and what applies it.</summary>
-    public Func<string, Change, Func<Task<WriteResult>>, Task<WriteResult>> Change { get; set; } =
+    public Func<string, Change, Func<Task<Outcome>>, Task<Outcome>> Change { get; set; } =
         (_, _, apply) => apply();
 
     /// <summary>Reads wait for it.</summary>
@@ -23,10 +23,10 @@ public sealed class HookedStore(MemoryStore inner) : IKeyValueStore
         return await inner.GetAsync(key, consistency, cancellationToken);
     }
 
-    public ValueTask<WriteResult> ChangeAsync(Key key, Change change, CancellationToken cancellationToken) =>
+    public ValueTask<Outcome> ChangeAsync(Key key, Change change, CancellationToken cancellationToken) =>
         new(Change(key.Text, change, () => inner.ChangeAsync(key, change, cancellationToken).AsTask()));
 
-    public ValueTask<WriteResult> ClearAsync(long revisionFloor, CancellationToken cancellationToken) =>
+    public ValueTask<Outcome> ClearAsync(long revisionFloor, CancellationToken cancellationToken) =>
         inner.ClearAsync(revisionFloor, cancellationToken);
 
     public ValueTask<ListResult> ListAsync(ListQuery query, CancellationToken cancellationToken) =>

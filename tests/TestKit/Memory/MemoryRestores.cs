@@ -10,15 +10,15 @@ public sealed class MemoryRestores : IRestoreStore
     public RestoreState Known { get; private set; } = RestoreState.Empty;
 
     /// <summary>While it is set, reads fail, and edits end with what it returns or throws.</summary>
-    public Func<WriteResult>? Outage { get; set; }
+    public Func<Outcome>? Outage { get; set; }
 
     public ValueTask<RestoreState?> ReadAsync(CancellationToken cancellationToken) =>
         new(Outage?.Invoke() is null ? Known : null);
 
-    public Task<WriteResult> EditAsync(Func<RestoreState, RestoreState> edit, CancellationToken cancellationToken)
+    public Task<Outcome> EditAsync(Func<RestoreState, RestoreState> edit, CancellationToken cancellationToken)
     {
         if (Outage is { } outage) return Task.FromResult(outage());
         lock (_lock) Known = RestoreState.Read(edit(Known).ToBytes());
-        return Task.FromResult<WriteResult>(new WriteResult.Committed(1, false));
+        return Task.FromResult<Outcome>(new Outcome.Committed(1, false));
     }
 }

@@ -42,7 +42,7 @@ public sealed class MemoryStore(TimeProvider clock) : IKeyValueStore
         lock (_lock) return new(Read(key, consistency) ?? (ReadResult)new ReadResult.Absent());
     }
 
-    public ValueTask<WriteResult> ChangeAsync(Key key, Change change, CancellationToken cancellationToken)
+    public ValueTask<Outcome> ChangeAsync(Key key, Change change, CancellationToken cancellationToken)
     {
         if (BeforeChange?.Invoke(key) is { } scripted) return new(scripted);
         lock (_lock)
@@ -58,7 +58,7 @@ public sealed class MemoryStore(TimeProvider clock) : IKeyValueStore
     }
 
     /// <summary>Sees the key of each change, and may return its result instead of carrying it out.</summary>
-    public Func<Key, WriteResult?>? BeforeChange { get; set; }
+    public Func<Key, Outcome?>? BeforeChange { get; set; }
 
     /// <summary>
     /// Reports each revision that <see cref="ChangeAsync"/> makes, in order. The entry is null after a delete.
@@ -66,7 +66,7 @@ public sealed class MemoryStore(TimeProvider clock) : IKeyValueStore
     public event Action<Key, long, ReadResult.Found?>? Changed;
 
     /// <summary>Decides on a copy of the entries, and again if one of them has changed meanwhile.</summary>
-    public async ValueTask<WriteResult> TransactAsync(TransactionPlan given)
+    public async ValueTask<Outcome> TransactAsync(TransactionPlan given)
     {
         if (BeforeTransaction?.Invoke(given) is { } scripted) return scripted;
         while (true)
@@ -96,14 +96,14 @@ public sealed class MemoryStore(TimeProvider clock) : IKeyValueStore
     }
 
     /// <summary>Sees each transaction, and may return its result instead of carrying it out.</summary>
-    public Func<TransactionPlan, WriteResult?>? BeforeTransaction { get; set; }
+    public Func<TransactionPlan, Outcome?>? BeforeTransaction { get; set; }
 
-    public ValueTask<WriteResult> ClearAsync(long revisionFloor, CancellationToken cancellationToken)
+    public ValueTask<Outcome> ClearAsync(long revisionFloor, CancellationToken cancellationToken)
     {
         lock (_lock)
         {
             _floor = Math.Max(_floor, revisionFloor);
-            return new(new WriteResult.Committed(++_epoch, false));
+            return new(new Outcome.Committed(++_epoch, false));
         }
     }
 

@@ -32,20 +32,20 @@ public sealed class MemorySystem : ISystemStore
     public Task<ReadResult> SettleAsync(string name, CancellationToken cancellationToken) =>
         GetAsync(name, cancellationToken);
 
-    public Task<WriteResult> CompareAndSetAsync(
+    public Task<Outcome> CompareAndSetAsync(
         string name, Value value, long? revision, CancellationToken cancellationToken)
     {
         var before = BeforeWrite;
         BeforeWrite = null;
         before?.Invoke();
-        if (IsDown) return Task.FromResult<WriteResult>(new WriteResult.NotApplied("x"));
+        if (IsDown) return Task.FromResult<Outcome>(new Outcome.NotApplied("x"));
         lock (_gate)
         {
             var current = _values.GetValueOrDefault(name)?.Revision;
-            if (current != revision) return Task.FromResult<WriteResult>(new WriteResult.ConditionFailed(current));
+            if (current != revision) return Task.FromResult<Outcome>(new Outcome.ConditionFailed(current));
             var next = (current ?? 0) + 1;
             _values[name] = new(value, next, null, true);
-            return Task.FromResult<WriteResult>(new WriteResult.Committed(next, current is null));
+            return Task.FromResult<Outcome>(new Outcome.Committed(next, current is null));
         }
     }
 

@@ -9,7 +9,7 @@ public sealed class ScriptedStore : IKeyValueStore
 
     public ReadResult Read { get; set; } = new ReadResult.Absent();
 
-    public WriteResult Write { get; set; } = new WriteResult.Committed(1, true);
+    public Outcome Write { get; set; } = new Outcome.Committed(1, true);
 
     public Queue<ListResult> Pages { get; } = [];
 
@@ -37,14 +37,14 @@ public sealed class ScriptedStore : IKeyValueStore
         return Read;
     }
 
-    public async ValueTask<WriteResult> ChangeAsync(Key key, Change change, CancellationToken cancellationToken)
+    public async ValueTask<Outcome> ChangeAsync(Key key, Change change, CancellationToken cancellationToken)
     {
         LastChange = change;
         await BeginAsync();
         return Failure is null ? Write : throw Failure;
     }
 
-    public ValueTask<WriteResult> ClearAsync(long revisionFloor, CancellationToken cancellationToken) =>
+    public ValueTask<Outcome> ClearAsync(long revisionFloor, CancellationToken cancellationToken) =>
         Failure is null ? new(Write) : throw Failure;
 
     public async ValueTask<ListResult> ListAsync(ListQuery query, CancellationToken cancellationToken)

@@ -21,10 +21,10 @@ public static class TestEngine
         public ValueTask<ReadResult> GetAsync(Key key, Consistency consistency, CancellationToken cancellationToken) =>
             store.GetAsync(key, consistency, cancellationToken);
 
-        public ValueTask<WriteResult> ChangeAsync(Key key, Change change, CancellationToken cancellationToken) =>
+        public ValueTask<Outcome> ChangeAsync(Key key, Change change, CancellationToken cancellationToken) =>
             store.ChangeAsync(key, change, cancellationToken);
 
-        public ValueTask<WriteResult> ChangeAsync(
+        public ValueTask<Outcome> ChangeAsync(
             Key key, Change change, UnixTime deadline, CancellationToken cancellationToken) =>
             store.ChangeAsync(key, change, cancellationToken);
 
@@ -38,12 +38,12 @@ public static class TestEngine
 
         public TimeSpan Grace => TimeSpan.FromMinutes(10);
 
-        public ValueTask<WriteResult> TransactAsync(
+        public ValueTask<Outcome> TransactAsync(
             TransactionPlan plan, UnixTime deadline, CancellationToken cancellationToken) =>
             (store as MemoryStore ?? (store as HookedStore)?.Inner)?.TransactAsync(plan)
             ?? store.ChangeAsync(plan.Keys[0], plan.Identity, default);
 
-        public ValueTask<WriteResult> ClearAsync(long revisionFloor, CancellationToken cancellationToken) =>
+        public ValueTask<Outcome> ClearAsync(long revisionFloor, CancellationToken cancellationToken) =>
             store.ClearAsync(revisionFloor, cancellationToken);
 
         public ValueTask<ListResult> ListAsync(ListQuery query, CancellationToken cancellationToken) =>
@@ -65,10 +65,10 @@ public static class TestEngine
             string prefix, SnapshotCursor? cursor, int limit, CancellationToken cancellationToken, string? reader) =>
             new((store as MemoryStore)?.ReadSnapshot(prefix, cursor, limit) ?? new SnapshotPage.Failed("None."));
 
-        public Task<WriteResult> BeginClearAsync(CancellationToken cancellationToken) =>
+        public Task<Outcome> BeginClearAsync(CancellationToken cancellationToken) =>
             throw new NotSupportedException("Only the grains ask for it, and they have a replica.");
 
-        public ValueTask<WriteResult> ClearEpochAsync(long epoch, CancellationToken cancellationToken) =>
+        public ValueTask<Outcome> ClearEpochAsync(long epoch, CancellationToken cancellationToken) =>
             new(BeginClearAsync(cancellationToken));
     }
 }

@@ -37,11 +37,11 @@ public sealed class Recorder(bool hasWrongClock = false)
         var answer = await client.GetAsync(key);
         if (answer.IsSuccess)
         {
-            var found = new Operation(OperationKind.Get, invoked, _clock.Stamp(), Outcome.Found,
+            var found = new Operation(OperationKind.Get, invoked, _clock.Stamp(), Ending.Found,
                 Value: int.Parse(answer.Value()), Revision: answer.Revision!.Value);
             Add(key, found with { ExpiresAt = _clock.TimeOf(answer.ExpiresAt()) });
         }
-        else if (answer.Status == 404) Add(key, new(OperationKind.Get, invoked, _clock.Stamp(), Outcome.Absent));
+        else if (answer.Status == 404) Add(key, new(OperationKind.Get, invoked, _clock.Stamp(), Ending.Absent));
         return answer;
     }
 
@@ -65,7 +65,7 @@ public sealed class Recorder(bool hasWrongClock = false)
     {
         var invoked = _clock.Stamp();
         var answer = await client.PostOnceAsync($"{key}?op=touch&ttl={(ttl == 0 ? "none" : ttl)}");
-        var outcome = answer.Status == 404 ? Outcome.ConditionFailed : OutcomeOf(answer);
+        var outcome = answer.Status == 404 ? Ending.ConditionFailed : OutcomeOf(answer);
         var touch = new Operation(
             OperationKind.Touch, invoked, _clock.Stamp(), outcome, Condition.Exists, Revision: answer.Revision ?? 0);
         AddChange(key, touch, ttl, answer);
@@ -94,17 +94,17 @@ public sealed class Recorder(bool hasWrongClock = false)
         var invoked = _clock.Stamp();
         var answer = await client.DeleteAsync(key);
         var delete = new Operation(OperationKind.Clear, invoked, _clock.Stamp(), OutcomeOf(answer));
-        if (answer.Status == 404) delete = delete with { Kind = OperationKind.Get, Outcome = Outcome.Absent };
+        if (answer.Status == 404) delete = delete with { Kind = OperationKind.Get, Outcome = Ending.Absent };
         if (!answer.IsSurelyNotApplied) Add(key, delete);
         return answer;
     }
 
-    private static Outcome OutcomeOf(Answer answer) => answer.Status switch
+    private static Ending OutcomeOf(Answer answer) => answer.Status switch
     {
-        >= 200 and < 300 => Outcome.Committed,
-        412 => Outcome.ConditionFailed,
+        >= 200 and < 300 => Ending.Committed,
+        412 => Ending.ConditionFailed,
         400 or 409 or 415 => throw new InvalidOperationException($"A valid request was refused: {answer}"),
-        _ => Outcome.Unknown,
+        _ => Ending.Unknown,
     };
 
     /// <summary>
@@ -113,7 +113,7 @@ public sealed class Recorder(bool hasWrongClock = false)
     /// </summary>
     private static long RevisionOf(Operation put, List<Operation> history)
     {
-        var read = history.Where(o => o.Outcome == Outcome.Found && o.Value == put.Value).MinBy(o => o.Revision);
+        var read = history.Where(o => o.Outcome == Ending.Found && o.Value == put.Value).MinBy(o => o.Revision);
         if (read is null) return 0;
         var mayBeTouched = history.Exists(o =>
             o.Kind == OperationKind.Touch && (o.IsOptional ? o.Invoked < read.Returned : o.Revision == read.Revision));

@@ -88,7 +88,7 @@ internal sealed class OverloadPart(Options options)
             using var deadline = new CancellationTokenSource(OpenLoad.Deadline);
             var key = AnyKey;
             var outcome = await members[key % members.Length].PutAsync(key, Content.Bytes, deadline.Token);
-            return outcome == Outcome.Success ? CallEnd.Succeeded : CallEnd.Unknown;
+            return outcome == Ending.Success ? CallEnd.Succeeded : CallEnd.Unknown;
         }
     }
 

@@ -95,7 +95,7 @@ internal static class FailoverPart
             while (Stopwatch.GetElapsedTime(start) < time)
             {
                 var begin = Stopwatch.GetTimestamp();
-                while (await caller.PutAsync(key, value, patience.Token) != Outcome.Success)
+                while (await caller.PutAsync(key, value, patience.Token) != Ending.Success)
                     patience.Token.ThrowIfCancellationRequested();
                 longest = Math.Max(longest, Stopwatch.GetElapsedTime(begin).TotalSeconds);
                 await Task.Delay(Pause);

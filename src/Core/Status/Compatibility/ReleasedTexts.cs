@@ -9,23 +9,8 @@ namespace OrleansKv;
 /// </summary>
 internal static partial class ReleasedTexts
 {
-    /// <summary>
-    /// The reason text by which a 0.6 node below feature level 5 reports that a key has forgotten whether an earlier
-    /// attempt was applied.
-    /// </summary>
-    private const string Forgotten = "An earlier attempt may have been applied; the entry no longer has its id.";
-
     /// <summary>The advice that nodes up to 0.8 add to an unknown outcome over HTTP.</summary>
     public const string RetryAdvice = " Retry it with the same Idempotency-Key, or read the key, to find out.";
-
-    /// <summary>Adds the typed cause to a peer's result that has only a reason text.</summary>
-    public static WriteResult FromPeer(WriteResult result) => result switch
-    {
-        WriteResult.Unknown(Forgotten) unknown => unknown with { IsForgotten = true },
-        WriteResult.NotApplied(var reason) when reason == OutcomeTable.LockedTooLong.Reason =>
-            OutcomeTable.LockedTooLong,
-        _ => result,
-    };
 
     /// <summary>
     /// Derives the problem code from an older node's message; null unless programs act on that problem.

@@ -113,12 +113,12 @@ internal sealed class CommandException(string message, ErrorKind kind = ErrorKin
     };
 
     /// <returns>Committed, or why the current value did not allow the change.</returns>
-    public static WriteResult Checked(Result<WriteResult> result) => Checked<WriteResult>(result) switch
+    public static Outcome Checked(Result<Outcome> result) => Checked<Outcome>(result) switch
     {
-        WriteResult.NotApplied(var reason) => throw NotDone(reason),
-        WriteResult.InsufficientStorage(var reason) =>
+        Outcome.NotApplied(var reason) => throw NotDone(reason),
+        Outcome.InsufficientStorage(var reason) =>
             throw new CommandException($"OOM The disks are full, and nothing was changed. {reason}", ErrorKind.Full),
-        WriteResult.Unknown(var reason) => throw MayHaveChanged(reason),
+        Outcome.Unknown(var reason) => throw MayHaveChanged(reason),
         var decided => decided,
     };
 }

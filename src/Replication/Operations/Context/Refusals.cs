@@ -7,30 +7,30 @@ public sealed class Refusals(NodeId self, INodeState node, ReplicaSet replicas)
 {
     internal const string NoAnswer = "No majority of the replicas answered in time.";
 
-    internal static readonly WriteResult.NotApplied TooLate = new("The request arrived after its deadline.");
+    internal static readonly Outcome.NotApplied TooLate = new("The request arrived after its deadline.");
 
     /// <summary>
     /// The refusal of a node that has just resumed. A change that was stuck in the queues of a paused node must not be
     /// applied after the pause.
     /// </summary>
-    public static readonly WriteResult.NotApplied Resumed =
+    public static readonly Outcome.NotApplied Resumed =
         new("This node has just resumed after a pause, and refuses requests that may have been sent before it.");
 
     /// <summary>The refusal of a node that has no vote, and so must not propose; otherwise null.</summary>
-    public WriteResult.NotApplied? NoVote =>
+    public Outcome.NotApplied? NoVote =>
         node.HasVote ? null : NotServing ?? new($"{self} is starting, or its disk has no vote: use another node.");
 
     /// <summary>The refusal of a node that serves nothing, not even from its own replica; otherwise null.</summary>
-    public WriteResult.NotApplied? NotServing =>
+    public Outcome.NotApplied? NotServing =>
         node.IsOutside ? new($"{self} was removed from the cluster, or has not been added: use another node.")
         : node.AwaitsUpgrade ? new($"The upgrade of {self} is not finished: 'kv doctor' says what to do.")
         : null;
 
-    public WriteResult.NotApplied NoMajority =>
+    public Outcome.NotApplied NoMajority =>
         NotServing ?? new($"{self} reaches no majority of the replicas: check the other nodes and the network.");
 
     /// <summary>The refusal to store a value because full disks leave no majority for it; otherwise null.</summary>
-    public WriteResult.InsufficientStorage? NoRoom
+    public Outcome.InsufficientStorage? NoRoom
     {
         get
         {
@@ -43,12 +43,12 @@ public sealed class Refusals(NodeId self, INodeState node, ReplicaSet replicas)
     }
 
     /// <summary>The result of a change that was not proposed, because a read before it has failed.</summary>
-    internal WriteResult Unanswered => MostSpecific(new WriteResult.NotApplied(NoAnswer));
+    internal Outcome Unanswered => MostSpecific(new Outcome.NotApplied(NoAnswer));
 
     /// <summary>
     /// Picks the error to report: "no vote" or "no majority" if either applies to this node now, and otherwise the
     /// given failure.
     /// </summary>
-    internal WriteResult MostSpecific(WriteResult failure) =>
+    internal Outcome MostSpecific(Outcome failure) =>
         NoVote ?? (replicas.ReachesMajority ? failure : NoMajority);
 }

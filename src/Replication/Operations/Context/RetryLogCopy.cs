@@ -68,15 +68,15 @@ internal sealed class RetryLogCopy(
     public Lanes<bool, Waiter> Waiting { get; } = new();
 
     /// <summary>The refusal of a retry for which the retry log has no room.</summary>
-    public WriteResult Full => new WriteResult.NotApplied(
+    public Outcome Full => new Outcome.NotApplied(
         (Problem is null ? "The disks were full." : $"Clients have retried {Count:N0} changes within five minutes.")
         + " This retry was not applied, but its first attempt may still be: retry later.")
     { Cause = Cause.RetryLogIsFull };
 
     /// <summary>Counts the result of a request if it is <see cref="Full"/>, and returns it.</summary>
-    public WriteResult Counted(WriteResult result)
+    public Outcome Counted(Outcome result)
     {
-        if (result is WriteResult.NotApplied { Cause: Cause.RetryLogIsFull }) Interlocked.Increment(ref _refused);
+        if (result is Outcome.NotApplied { Cause: Cause.RetryLogIsFull }) Interlocked.Increment(ref _refused);
         return result;
     }
 
@@ -203,4 +203,4 @@ internal sealed class RetryLogCopy(
 }
 
 /// <summary>Delivers a change to a proposer of its key, and returns the result.</summary>
-internal delegate Task<WriteResult> ChangeRoute(Key key, Change change, Deadline deadline);
+internal delegate Task<Outcome> ChangeRoute(Key key, Change change, Deadline deadline);

@@ -5,7 +5,7 @@ namespace OrleansKv.Replication.Operations.Context;
 /// <summary>Lets an operation wait for the rows that it is about to read from this node's replica.</summary>
 internal static class RowFetching
 {
-    public static readonly WriteResult.NotApplied TooSlow =
+    public static readonly Outcome.NotApplied TooSlow =
         new("A node's disk did not complete a read in time. Try again.");
 
     /// <summary>Fetches the row unless it is in memory, and waits for as long as an operation may take.</summary>

@@ -46,7 +46,7 @@ internal sealed class HiddenRevisions(ClusterContext cluster, KeyOperations oper
             var now = cluster.StoreTime.Median.Earliest;
             var ends = await Task.WhenAll(chunk.Select(listed => operations.TryStepAsync(
                 listed.Key, new HistoryTrim(policies.RuleOf(listed.Key), now), cluster.Clock.Deadline)));
-            if (!ends.All(end => end.Result is WriteResult.Committed)) return false;
+            if (!ends.All(end => end.Result is Outcome.Committed)) return false;
         }
         return true;
     }

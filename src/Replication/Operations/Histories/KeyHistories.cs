@@ -53,7 +53,7 @@ internal sealed class KeyHistories(
         if (await VisibleAsync(key, deadline).WaitAsync(cancellationToken) is not { } read) return null;
         if (read.Entry is not { HasPast: true }) return false;
         var purging = ownerClient.StepAsync(key, new LockStep.Purge(), deadline);
-        return (await purging.WaitAsync(cancellationToken)).Result is WriteResult.Committed ? true : null;
+        return (await purging.WaitAsync(cancellationToken)).Result is Outcome.Committed ? true : null;
     }
 
     public Task<IReadOnlyList<NodeId>> FindStaleReplicasAsync(IReadOnlyList<Key> keys) =>
@@ -71,7 +71,7 @@ internal sealed class KeyHistories(
         var table = await cluster.ReadPoliciesAsync(deadline).WaitAsync(cancellationToken);
         if (table is not { Policies.Count: > 0 }) return table;
         var current = await clearing.ReadEpochAsync(deadline);
-        if (current is not WriteResult.Committed { Revision: var epoch }) return null;
+        if (current is not Outcome.Committed { Revision: var epoch }) return null;
         if (epoch == ReplicaState.Initial.Epoch) return table;
         var log = await cluster.GetRetryLogAsync([], [Entry.Unwritten(epoch, 0)], deadline);
         if (log is null) return null;
@@ -80,9 +80,9 @@ internal sealed class KeyHistories(
             policy.Application is null && !(policy.Since > cleared) ? policy with { Since = cleared } : policy));
     }
 
-    public Task<WriteResult> EditPoliciesAsync(
+    public Task<Outcome> EditPoliciesAsync(
         Func<PolicyTable, PolicyTable?> edit, CancellationToken cancellationToken,
-        Func<long, Task<WriteResult?>>? claim = null) =>
+        Func<long, Task<Outcome?>>? claim = null) =>
         new PolicyEdits(cluster, operations, new(cluster, operations, this), claim).RunAsync(edit, cancellationToken)
             .WaitAsync(cancellationToken);
 

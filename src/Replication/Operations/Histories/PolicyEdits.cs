@@ -7,7 +7,7 @@ namespace OrleansKv.Replication.Operations.Histories;
 /// <summary>Changes the history policies, and waits until no node can use older ones (rule R132).</summary>
 /// <param name="claim">Decides whether this attempt of a command may replace a version (rule R183).</param>
 internal sealed class PolicyEdits(
-    ClusterContext cluster, KeyOperations operations, HiddenRevisions hidden, Func<long, Task<WriteResult?>>? claim)
+    ClusterContext cluster, KeyOperations operations, HiddenRevisions hidden, Func<long, Task<Outcome?>>? claim)
 {
     /// <summary>How often the peers' policy versions are polled, in milliseconds.</summary>
     private const int Pause = 20;
@@ -17,21 +17,21 @@ internal sealed class PolicyEdits(
     /// </summary>
     private static readonly TimeSpan LongestLease = PolicyCopy.Lease * 1.1;
 
-    private static readonly WriteResult TooMany = new WriteResult.TooLong(
+    private static readonly Outcome TooMany = new Outcome.TooLong(
         $"A cluster has at most {Limits.HistoryPolicies} history policies: end some, or use a shorter prefix.");
 
-    private static readonly WriteResult Overtaken =
-        new WriteResult.NotApplied("The history policies were changed meanwhile: check them, and try again.");
+    private static readonly Outcome Overtaken =
+        new Outcome.NotApplied("The history policies were changed meanwhile: check them, and try again.");
 
     /// <inheritdoc cref="IHistoryStore.EditPoliciesAsync"/>
     /// <param name="abandoned">Signals that the client has left. The edit continues unless overtaken.</param>
-    public async Task<WriteResult> RunAsync(Func<PolicyTable, PolicyTable?> edit, CancellationToken abandoned)
+    public async Task<Outcome> RunAsync(Func<PolicyTable, PolicyTable?> edit, CancellationToken abandoned)
     {
         if (cluster.Refusals.NoVote is { } noVote) return noVote;
         if (cluster.Pauses.HasResumed) return Refusals.Resumed;
         var configuration = cluster.Terms.ConfigurationEpoch;
         var result = await WriteAsync(edit, abandoned);
-        if (result is not WriteResult.Committed { Revision: > 0 and var version }) return result;
+        if (result is not Outcome.Committed { Revision: > 0 and var version }) return result;
 
         // Until every node has the edit or its lease has run out, a write could still follow the old policy (R132).
         while (cluster.Policies.KnownFor < LongestLease && !IsUsedByAll(version, configuration))
@@ -41,9 +41,9 @@ internal sealed class PolicyEdits(
 
     /// <summary>Applies the edit by compare-and-set, and repeats it if another edit came first.</summary>
     /// <returns>The result. If it is Committed, its revision is the policy version with the edit.</returns>
-    private async Task<WriteResult> WriteAsync(Func<PolicyTable, PolicyTable?> edit, CancellationToken abandoned)
+    private async Task<Outcome> WriteAsync(Func<PolicyTable, PolicyTable?> edit, CancellationToken abandoned)
     {
-        WriteResult? doubt = null;
+        Outcome? doubt = null;
         var deadline = cluster.Clock.Deadline;
         var firstDeadline = deadline;
         long? claimed = null;
@@ -64,7 +64,7 @@ internal sealed class PolicyEdits(
                 var settled = await operations.ReadByProposingAsync(PolicyTable.Key, deadline);
                 if (settled is ReadResult.Unavailable) break;
                 if (settled is ReadResult.Found) continue;
-                return new WriteResult.Committed(0, false);
+                return new Outcome.Committed(0, false);
             }
 
             // The edit that came first may be this client's own correction, after it had given up on this one.
@@ -92,13 +92,13 @@ internal sealed class PolicyEdits(
             var change = Change.Set(cluster.Ids.Next(), new(bytes, Value.Binary), unchanged);
             var sentAt = cluster.Time.GetTimestamp();
             var result = await operations.ChangeAsync(PolicyTable.Key, change, deadline);
-            if (result is WriteResult.Committed committed)
+            if (result is Outcome.Committed committed)
             {
                 cluster.Policies.Keep(PolicyTable.Read(bytes, committed.Revision), sentAt);
                 return result;
             }
-            if (result is WriteResult.Unknown) doubt = result;
-            else if (result is not WriteResult.ConditionFailed) return doubt ?? result;
+            if (result is Outcome.Unknown) doubt = result;
+            else if (result is not Outcome.ConditionFailed) return doubt ?? result;
         }
         return doubt ?? cluster.Refusals.Unanswered;
     }

@@ -20,16 +20,16 @@ internal sealed class Clearing(ClusterContext cluster, IProposer proposer)
 {
     private const int RetryPause = 20;
 
-    private static readonly WriteResult NoMajority =
-        new WriteResult.NotApplied("No majority of the replicas answered in time.");
+    private static readonly Outcome NoMajority =
+        new Outcome.NotApplied("No majority of the replicas answered in time.");
 
-    private static readonly WriteResult Unfinished =
-        new WriteResult.Unknown("The clear was sent and no majority answered in time.");
+    private static readonly Outcome Unfinished =
+        new Outcome.Unknown("The clear was sent and no majority answered in time.");
 
     /// <summary>Reads the clear epoch from a majority, and returns it as a committed result's revision.</summary>
-    public async Task<WriteResult> ReadEpochAsync(Deadline deadline) =>
+    public async Task<Outcome> ReadEpochAsync(Deadline deadline) =>
         await HighestAsync(new Request.AskEpoch(), deadline) is { } highest
-            ? new WriteResult.Committed(highest.Epoch, false)
+            ? new Outcome.Committed(highest.Epoch, false)
             : NoMajority;
 
     /// <summary>Clears the store by moving a majority to the next clear epoch.</summary>
@@ -38,22 +38,22 @@ internal sealed class Clearing(ClusterContext cluster, IProposer proposer)
     /// The epoch to clear, as <see cref="ReadEpochAsync"/> returned it; null for the highest.
     /// </param>
     /// <param name="abandoned">Canceled when the client leaves. Stops the clear only before it is proposed.</param>
-    public async Task<WriteResult> RunAsync(
+    public async Task<Outcome> RunAsync(
         long revisionFloor, long? epoch, Deadline deadline, CancellationToken abandoned = default)
     {
         if (cluster.Refusals.NoVote is { } noVote) return noVote;
         if (cluster.Replicas.LacksMajority)
-            return new WriteResult.NotApplied(
+            return new Outcome.NotApplied(
                 $"{cluster.Self} reaches no majority of the replicas: check the other nodes and the network.");
         Request ask = revisionFloor == 0 ? new Request.AskEpoch() : new Request.RaiseFloor(revisionFloor);
         if (await RetryAsync(() => HighestAsync(ask, RoundEnd(deadline)), deadline) is not { } highest)
             return NoMajority;
         if (epoch > highest.Epoch) // otherwise any number that a client sends would become the epoch
-            return new WriteResult.NotApplied(
+            return new Outcome.NotApplied(
                 $"The clear names epoch {epoch}, but the store is in epoch {highest.Epoch}: read the epoch again.");
         // If the process was paused or the request delayed, its client has given up, and others may have cleared.
         if (cluster.Clock.IsPast(deadline) || abandoned.IsCancellationRequested)
-            return new WriteResult.NotApplied("The request was not finished before its deadline.");
+            return new Outcome.NotApplied("The request was not finished before its deadline.");
 
         // Every try asks for this same epoch. A higher one would also delete what was written after the clear (R24).
         var next = (epoch ?? highest.Epoch) + 1;
@@ -66,12 +66,12 @@ internal sealed class Clearing(ClusterContext cluster, IProposer proposer)
         // Another clear may have chosen a higher target. Installed later, it would delete the writes after this answer.
         var installed = await RetryAsync(
             () => AskAsync(new Request.InstallEpoch(target), RoundEnd(deadline)), deadline);
-        return installed is null ? Unfinished : new WriteResult.Committed(next, false);
+        return installed is null ? Unfinished : new Outcome.Committed(next, false);
     }
 
     /// <summary>Has the key that records the target epoch of clears raised to at least the given epoch.</summary>
     /// <returns>The chosen target, which may be higher; or the failure to report for the clear.</returns>
-    private async Task<(long Target, WriteResult? Failure)> ChooseAsync(long epoch, Deadline deadline)
+    private async Task<(long Target, Outcome? Failure)> ChooseAsync(long epoch, Deadline deadline)
     {
         var wasSent = false;
         while (true)
@@ -82,8 +82,8 @@ internal sealed class Clearing(ClusterContext cluster, IProposer proposer)
             if (target >= epoch) return (target, null);
 
             // Raising the target twice is harmless, so simply retry if the key has dropped this attempt's operation id.
-            wasSent |= result is WriteResult.Unknown;
-            if (result is not WriteResult.Unknown { IsForgotten: true }) return (0, wasSent ? Unfinished : result);
+            wasSent |= result is Outcome.Unknown;
+            if (result is not Outcome.Unknown { IsForgotten: true }) return (0, wasSent ? Unfinished : result);
         }
     }
 

@@ -27,6 +27,6 @@ internal sealed class ClusterRestores(
         return (await cluster.ReadPoliciesAsync(cluster.Clock.Deadline).WaitAsync(cancellationToken))?.Restores;
     }
 
-    public Task<WriteResult> EditAsync(Func<RestoreState, RestoreState> edit, CancellationToken cancellationToken) =>
+    public Task<Outcome> EditAsync(Func<RestoreState, RestoreState> edit, CancellationToken cancellationToken) =>
         histories.EditPoliciesAsync(table => table.WithRestores(edit(table.Restores)), cancellationToken);
 }

@@ -115,7 +115,7 @@ internal sealed class FloorRaise(ClusterContext cluster, KeyOperations keys, lon
         }
         using var proposer = new KeyProposer(key, cluster);
         var raise = new TombstoneRaise(floor);
-        return await proposer.ProposeAsync(raise, cluster.Clock.Deadline) is (WriteResult.Committed, { } raised)
+        return await proposer.ProposeAsync(raise, cluster.Clock.Deadline) is (Outcome.Committed, { } raised)
             && (raised.Revision >= floor || !cluster.StoreTime.IsDue(raised));
     }
 

@@ -14,7 +14,7 @@ namespace OrleansKv.Replication.Operations.Maintenance;
 public sealed class KeyMaintenance(ClusterContext cluster, KeyOperations keys, LocalProposers proposers)
 {
     /// <summary>Deletes the key's value if it has this expiry, which has passed (rule R25).</summary>
-    internal async Task<WriteResult> ExpireAsync(Key key, UnixTime overdue)
+    internal async Task<Outcome> ExpireAsync(Key key, UnixTime overdue)
     {
         var (expiry, deadline) = (new ValueExpiry(cluster.Ids.Next(), overdue), cluster.Clock.Deadline);
         if (await cluster.WaitForClocksAsync(deadline) is not { } now) return KeyOperations.ClocksUnknown;
@@ -44,7 +44,7 @@ public sealed class KeyMaintenance(ClusterContext cluster, KeyOperations keys, L
     public async Task<bool> RepairAsync(Key key)
     {
         using var proposer = new KeyProposer(key, cluster);
-        return (await proposer.ProposeAsync(null, cluster.Clock.Deadline)).Result is WriteResult.Committed;
+        return (await proposer.ProposeAsync(null, cluster.Clock.Deadline)).Result is Outcome.Committed;
     }
 
     /// <summary>
@@ -56,6 +56,6 @@ public sealed class KeyMaintenance(ClusterContext cluster, KeyOperations keys, L
         ImmutableArray<IReplicaLink> links =
             [.. cluster.Replicas.Links.Select(link => disputed.Contains(link.Node) ? new DisputedLink(link) : link)];
         using var proposer = new KeyProposer(key, cluster.With(new FixedLinks(links), cluster.Terms, cluster.Node));
-        return (await proposer.ProposeAsync(null, cluster.Clock.Deadline)).Result is WriteResult.Committed;
+        return (await proposer.ProposeAsync(null, cluster.Clock.Deadline)).Result is Outcome.Committed;
     }
 }

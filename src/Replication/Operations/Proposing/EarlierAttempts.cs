@@ -14,8 +14,11 @@ internal static class EarlierAttempts
     /// <summary>
     /// The result if a replica did not answer the search. Unlike a forgotten outcome, it is worth a retry.
     /// </summary>
-    public static readonly WriteResult Unanswered =
-        new WriteResult.Unknown("A replica that may know the outcome did not answer in time.");
+    public static readonly Outcome Unanswered =
+        new Outcome.Unknown("A replica that may know the outcome did not answer in time.")
+        {
+            Cause = Cause.SearchUnanswered,
+        };
 
     /// <summary>
     /// Returns the entry that a read found. For an absent key, returns a placeholder whose revision indicates that
@@ -27,25 +30,25 @@ internal static class EarlierAttempts
     /// Looks for an applied attempt of a change: in the entry, at this node, and then at the other replicas.
     /// </summary>
     /// <returns>The result of that attempt, or an unknown outcome; null if none was applied up to this entry.</returns>
-    public static async Task<WriteResult?> FindAsync(
+    public static async Task<Outcome?> FindAsync(
         ClusterContext cluster, Key key, ChangeAttempt attempt, Entry chosen, Deadline deadline)
     {
         var change = attempt.Change;
         if (chosen.Find(change.Id) is { } found)
-            return !change.IsRequestOf(found) ? new WriteResult.IdempotencyMismatch()
-                : found.Result ?? (WriteResult)OutcomeTable.Forgotten;
+            return !change.IsRequestOf(found) ? new Outcome.IdempotencyMismatch()
+                : found.Result ?? Outcome.Forgotten;
         if (cluster.DroppedIds.Find(key, attempt, chosen) is { } dropped) return dropped;
 
         // The entry has every id since the first attempt was sent, so a missing id proves that none was applied.
         if (!attempt.MayBeDroppedBy(chosen)) return null;
 
         // Without the retry log, the last clear's time is unknown, and a clear drops ids without a trace (rule R106).
-        if (attempt.Log is null) return OutcomeTable.Forgotten;
+        if (attempt.Log is null) return Outcome.Forgotten;
         var query = new IdQuery(key, change.Id, change.Fingerprint, change.FirstSentAfter, chosen.Horizon);
         var (result, horizon) = await RecallAsync(cluster, query, deadline);
 
         // Finding nothing is proof only if the search has reached back to the first attempt (rule R108).
-        return result ?? (change.MayBeBelow(horizon) || attempt.MayBeCleared(chosen) ? OutcomeTable.Forgotten : null);
+        return result ?? (change.MayBeBelow(horizon) || attempt.MayBeCleared(chosen) ? Outcome.Forgotten : null);
     }
 
     /// <summary>

@@ -11,8 +11,8 @@ namespace OrleansKv.Replication.Operations.Proposing;
 /// </summary>
 internal sealed class HistoryBudget(ClusterContext cluster, Replica own)
 {
-    private static readonly WriteResult Busy =
-        new WriteResult.NotApplied("Too many keys with large values or histories are being changed at the same time.");
+    private static readonly Outcome Busy =
+        new Outcome.NotApplied("Too many keys with large values or histories are being changed at the same time.");
 
     /// <summary>The total size of large entries that may be written concurrently. Further keys wait.</summary>
     private const int MaxBytes = 3 * Limits.ValueBytes;

@@ -11,13 +11,13 @@ namespace OrleansKv.Replication.Operations.Proposing;
 /// </summary>
 public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
 {
-    internal static readonly WriteResult ClocksUnknown =
-        new WriteResult.NotApplied(
+    internal static readonly Outcome ClocksUnknown =
+        new Outcome.NotApplied(
             "This node has not compared its clock with a majority of the nodes yet. If this lasts, check the other "
             + "nodes and their clocks.");
 
     /// <summary>Carries out a request that was routed to this node as the owner of the key.</summary>
-    internal Task<WriteResult> RunAsync(Key key, IForwardable request, Deadline deadline) =>
+    internal Task<Outcome> RunAsync(Key key, IForwardable request, Deadline deadline) =>
         request is Dispatch(var change, var fence)
             ? ChangeAsync(key, change, deadline, fence)
             : LookUpAsync(key, (OutcomeLookup)request, deadline);
@@ -26,7 +26,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
     /// Proposes a change. Proposes it again if the proposer needs a newer retry log, a search for earlier attempts, or
     /// an expired value deleted first.
     /// </summary>
-    public async Task<WriteResult> ChangeAsync(
+    public async Task<Outcome> ChangeAsync(
         Key key, Change change, Deadline deadline, Fence? fence = null, bool bypassesOwner = false)
     {
         // The entry records this time with the change's id, and retries are judged by it. It comes from a majority,
@@ -73,7 +73,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
             attempt = attempt with { ProposedAt = new(Math.Min(began, cluster.StoreTime.Median.Earliest)) };
             var proposed = await proposer.ProposeAsync(key, attempt, deadline).OffScheduler();
             var (result, chosen) = proposed;
-            if (result is WriteResult.NotApplied { Cause: Cause.RetryLogIsBehind })
+            if (result is Outcome.NotApplied { Cause: Cause.RetryLogIsBehind })
             {
                 seen = [chosen!];
                 continue;
@@ -81,7 +81,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
 
             // The entry has dropped the ids that would show an earlier attempt. The retry is proposed again only if the
             // ids that the replicas have cached prove that no attempt was applied (rule R108).
-            if (result is WriteResult.Unknown { IsForgotten: true } && usesLog && attempt.Change.IsRetry)
+            if (result is Outcome.Unknown { IsForgotten: true } && usesLog && attempt.Change.IsRetry)
             {
                 // The retry log does not record the last clear yet. This attempt may have been applied before it.
                 if (attempt.Log!.Epoch < chosen!.Epoch) return result;
@@ -93,12 +93,12 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
 
             // "Disk full" says that nothing was changed, which is false if an earlier attempt succeeded (rule R109).
             var mayHaveEarlierAttempt = attempt.Change.IsRetry || change.Fingerprint != 0;
-            if (result is WriteResult.InsufficientStorage && mayHaveEarlierAttempt)
+            if (result is Outcome.InsufficientStorage && mayHaveEarlierAttempt)
                 return await FindAsync(key, attempt, deadline) ?? result;
 
             // An expired value is deleted, and the change is judged again (rule R25).
             if (OverdueEntry(proposed) is { } overdue) await ExpireAsync(key, overdue, deadline);
-            else if (!result.MetOverdue()) return result;
+            else if (result is not Outcome.Overdue) return result;
         }
     }
 
@@ -119,7 +119,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
             if (step is LockStep.Take take) step = take with { ProposedAt = new(cluster.StoreTime.Median.Earliest) };
             var proposed = await proposer.ProposeAsync(key, step, deadline).OffScheduler();
             if (OverdueEntry(proposed) is { } overdue) await ExpireAsync(key, overdue, deadline);
-            else if (!proposed.Result.MetOverdue()) return proposed;
+            else if (proposed.Result is not Outcome.Overdue) return proposed;
         }
     }
 
@@ -135,7 +135,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            return new(new WriteResult.Unknown($"A node had an unexpected error ({e.GetType().Name})."), null);
+            return new(new Outcome.Unknown($"A node had an unexpected error ({e.GetType().Name})."), null);
         }
     }
 
@@ -161,7 +161,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
     internal async Task<ProvenEntry?> ReadEntryByProposingAsync(Key key)
     {
         var proposed = await proposer.ProposeAsync(key, null, cluster.Clock.Deadline);
-        return proposed is { Result: WriteResult.Committed, Entry: { } entry } ? new(entry) : null;
+        return proposed is { Result: Outcome.Committed, Entry: { } entry } ? new(entry) : null;
     }
 
     /// <summary>
@@ -179,10 +179,10 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
         }
         return proposed.Result switch
         {
-            WriteResult.Committed =>
+            Outcome.Committed =>
                 await ResultOrExpireAsync(key, proposed.Entry, deadline)
                 ?? await ReadByProposingAsync(key, deadline),
-            WriteResult.NotApplied lost => new ReadResult.Unavailable(lost.Reason),
+            Outcome.NotApplied lost => new ReadResult.Unavailable(lost.Reason),
             _ => new ReadResult.Unavailable(Refusals.NoAnswer),
         };
     }
@@ -198,8 +198,8 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
         // The key is absent only once its tombstone is chosen. Otherwise a slower clock could show it again (rule R25).
         return await ExpireAsync(key, entry, deadline) switch
         {
-            WriteResult.Committed => new ReadResult.Absent(),
-            WriteResult.ConditionFailed => null,
+            Outcome.Committed => new ReadResult.Absent(),
+            Outcome.ConditionFailed => null,
             _ => new ReadResult.Unavailable(Refusals.NoAnswer),
         };
     }
@@ -225,7 +225,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
     /// Proposes an outcome lookup. Like a change, it is rejected while this node lacks the store's time or the history
     /// policies, and its sender then asks the next owner.
     /// </summary>
-    private async Task<WriteResult> LookUpAsync(Key key, OutcomeLookup lookup, Deadline deadline)
+    private async Task<Outcome> LookUpAsync(Key key, OutcomeLookup lookup, Deadline deadline)
     {
         if (await cluster.WaitForClocksAsync(deadline) is not { } now)
             return cluster.Refusals.MostSpecific(ClocksUnknown);
@@ -236,21 +236,22 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
     }
 
     /// <summary>Looks for an earlier attempt's result, for a change that cannot be applied now (rule R109).</summary>
-    private async Task<WriteResult?> FindAsync(Key key, ChangeAttempt attempt, Deadline deadline) =>
+    private async Task<Outcome?> FindAsync(Key key, ChangeAttempt attempt, Deadline deadline) =>
         await ChosenAsync(key, deadline) is { } read
             ? await EarlierAttempts.FindAsync(cluster, key, attempt, EarlierAttempts.EntryOf(read), deadline)
             : cluster.Refusals.Unanswered;
 
     /// <summary>
-    /// The entry on which a condition failed, if its value has expired and must be deleted first; otherwise null.
+    /// The entry that rejected a command, if its value has expired and must be deleted first. Otherwise null, as when a
+    /// later change in the same batch has replaced that value.
     /// </summary>
     private Entry? OverdueEntry(Proposed proposed) =>
-        proposed is { Result: WriteResult.ConditionFailed, Entry: { } entry }
+        proposed is { Result: Outcome.Overdue or Outcome.ConditionFailed, Entry: { } entry }
         && cluster.StoreTime.IsDue(entry)
             ? entry
             : null;
 
-    private async Task<WriteResult> ExpireAsync(Key key, Entry overdue, Deadline deadline)
+    private async Task<Outcome> ExpireAsync(Key key, Entry overdue, Deadline deadline)
     {
         if (await cluster.WaitForClocksAsync(deadline) is not { } now) return ClocksUnknown;
         var stamped = new ValueExpiry(cluster.Ids.Next(), new(overdue.ExpiresAt)) { LastSentBy = new(now) };

@@ -108,7 +108,7 @@ public sealed class KeyProposer : IProposer, IDisposable
         }
     }
 
-    private WriteResult? RefusalOf(ProposerCall call)
+    private Outcome? RefusalOf(ProposerCall call)
     {
         if (_cluster.Refusals.NoVote is { } noVote) return noVote;
 
@@ -141,7 +141,7 @@ public sealed class KeyProposer : IProposer, IDisposable
         if (!_cluster.Waiting.TryEnter(call.ValueBytes))
         {
             call.Complete(
-                new WriteResult.NotApplied("Too many operations are waiting at this node: send fewer at a time."));
+                new Outcome.NotApplied("Too many operations are waiting at this node: send fewer at a time."));
             return;
         }
         if (call.Trace is not null) _traced = call;
@@ -163,14 +163,14 @@ public sealed class KeyProposer : IProposer, IDisposable
         if (_disposed && !(call.Command is LockStep.Release && _proposer.Pending > 0))
         {
             found.Discard();
-            Complete(call, new WriteResult.NotApplied("The node is stopping, or has just evicted the key."), null);
+            Complete(call, new Outcome.NotApplied("The node is stopping, or has just evicted the key."), null);
             return;
         }
         _initialTerm?.ApplyTo(found, _proposer);
         _proposer.Submit(call, now);
     }
 
-    private void Complete(ProposerCall call, WriteResult result, Entry? chosen)
+    private void Complete(ProposerCall call, Outcome result, Entry? chosen)
     {
         _cluster.Waiting.Leave(call.ValueBytes);
         call.Complete(result, chosen);

@@ -45,7 +45,7 @@ internal static class LockResolver
         // An open execution may still commit. Releasing its key now would lose that write (rule R93).
         if (slot is null || slot.IsOpen(execution)) return false;
         var released = await proposer.ProposeAsync(key, slot.ReleaseOf(execution, key), cluster.Clock.Deadline);
-        return released.Result is WriteResult.Committed;
+        return released.Result is Outcome.Committed;
     }
 
     /// <summary>Aborts an execution, unless it has already committed or aborted. Its locks stay.</summary>

@@ -34,7 +34,7 @@ public sealed class ProposerCall(KeyCommand? command, Deadline deadline) : Propo
         Trace = _span?.Context ?? Trace;
     }
 
-    internal void Complete(WriteResult result, Entry? chosen = null)
+    internal void Complete(Outcome result, Entry? chosen = null)
     {
         _span?.Answered();
         _done.TrySetResult(new(result, chosen));
@@ -45,7 +45,7 @@ public sealed class ProposerCall(KeyCommand? command, Deadline deadline) : Propo
 
 /// <summary>The result of an operation at a proposer.</summary>
 /// <param name="Entry">The chosen entry that the proposer saw; null if no entry was proven chosen.</param>
-public readonly record struct Proposed(WriteResult Result, Entry? Entry)
+public readonly record struct Proposed(Outcome Result, Entry? Entry)
 {
     internal ProvenEntry? Proven => Entry is null ? null : new(Entry);
 }

@@ -47,8 +47,8 @@ internal sealed class RetryLogUpdate(ClusterContext cluster, RetryLogCopy.Need n
             var notes = log.NotesFor(retries, cluster.RetryLog.ExpiryTime, latest);
             if (notes.Count == 0 && HasRightClear(log)) return log;
             var result = await WriteAsync(log.Head, notes, ClearedBy(log, latest));
-            if (result is not (WriteResult.Committed or WriteResult.ConditionFailed or WriteResult.TooLong
-                or WriteResult.Unknown)) break;
+            if (result is not (Outcome.Committed or Outcome.ConditionFailed or Outcome.TooLong
+                or Outcome.Unknown)) break;
         }
         return null;
     }
@@ -74,7 +74,7 @@ internal sealed class RetryLogUpdate(ClusterContext cluster, RetryLogCopy.Need n
     /// has just started a new head, this node appends to it even if it is already long, so that no node can lose every
     /// race.
     /// </summary>
-    private async Task<WriteResult> WriteAsync(RetryLogPage head, List<RetryNote> notes, long clearedBy)
+    private async Task<Outcome> WriteAsync(RetryLogPage head, List<RetryNote> notes, long clearedBy)
     {
         var isLong = head.Count >= RetryLogPage.HeadNotes && head.Previous == (_previous ?? head.Previous);
         var isCurrent = head.Version.Epoch >= need.Epoch && head.Version.ClearedBy.Milliseconds <= clearedBy;
@@ -88,19 +88,19 @@ internal sealed class RetryLogUpdate(ClusterContext cluster, RetryLogCopy.Need n
                 });
 
         // The segment is stored before the head is replaced, or a failure in between would lose its notes (rule R124).
-        if (head.Count > 0 && await KeepAsSegmentAsync(head) is not WriteResult.Committed and var failure)
+        if (head.Count > 0 && await KeepAsSegmentAsync(head) is not Outcome.Committed and var failure)
             return failure;
         return await ReplaceAsync(head, head.Successor(notes, need.Epoch, clearedBy));
     }
 
-    private Task<WriteResult> KeepAsSegmentAsync(RetryLogPage head) => ChangeAsync(
+    private Task<Outcome> KeepAsSegmentAsync(RetryLogPage head) => ChangeAsync(
         RetryLogPage.SegmentKey(head.Version.Revision),
         Change.Set(cluster.Ids.Next(), head.Value!) with { TimeToLive = SegmentLife, Options = ChangeOptions.Bulk });
 
-    private Task<WriteResult> ReplaceAsync(RetryLogPage head, Value next) =>
+    private Task<Outcome> ReplaceAsync(RetryLogPage head, Value next) =>
         ChangeAsync(RetryLogPage.Key, Change.Set(cluster.Ids.Next(), next, head.Unchanged));
 
-    private async Task<WriteResult> ChangeAsync(Key key, Change change)
+    private async Task<Outcome> ChangeAsync(Key key, Change change)
     {
         if (need.Route is { } route) return await route(key, change, _deadline);
         using var proposer = new KeyProposer(key, cluster);

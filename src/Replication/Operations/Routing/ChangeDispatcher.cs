@@ -30,7 +30,7 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
 
     /// <summary>Dispatches a change until it has an outcome, or its time is up.</summary>
     /// <param name="deadline">No dispatch begins after it; one more round may be spent on the outcome.</param>
-    public async Task<WriteResult> RunAsync(Key key, Change change, Deadline deadline)
+    public async Task<Outcome> RunAsync(Key key, Change change, Deadline deadline)
     {
         // A retry is recorded in the retry log before it is applied, so that a delayed first attempt is recognized
         // (rule R104). If that fails, as it may at a non-voter, the node that proposes the change tries again.
@@ -50,18 +50,18 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
             var isOutOfTime = cluster.Clock.IsPast(deadline) && owner == cluster.Self;
             // An owner that has been silent until the deadline would not answer an outcome lookup in the one remaining
             // round.
-            if (cluster.Clock.IsPast(deadline) && result is WriteResult.Unknown { IsOwnerSilent: true })
+            if (cluster.Clock.IsPast(deadline) && result is Outcome.Unknown { Cause: Cause.OwnerSilent })
                 failed = failed.With(owner);
 
             // The dispatch may have been applied, or may still be. Sending another now could apply the change twice.
-            if (result is WriteResult.Unknown unknown && !isOutOfTime && CanResolve(change, unknown))
+            if (result is Outcome.Unknown unknown && !isOutOfTime && CanResolve(change, unknown))
                 (result, failed) = await CloseFenceAsync(new(key, change, fence, sentAt, unknown), failed, deadline);
 
             // Dispatch again only after a fence report, which proves that this dispatch was not applied and never will
             // be (rule R68).
-            if (result is not WriteResult.NotApplied { Fenced: { } report }) return result;
+            if (result is not Outcome.Fenced report) return result;
             Volatile.Write(ref _counter, Math.Max(Volatile.Read(ref _counter), report.Counter));
-            if (cluster.Clock.IsPast(deadline)) return new WriteResult.NotApplied(Refusals.NoAnswer);
+            if (cluster.Clock.IsPast(deadline)) return new Outcome.NotApplied(Refusals.NoAnswer);
             epoch = report.Epoch;
         }
     }
@@ -95,7 +95,7 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
     /// indicates.</item>
     /// </list>
     /// </remarks>
-    private static bool CanResolve(Change change, WriteResult.Unknown unknown) => !unknown.IsForgotten
+    private static bool CanResolve(Change change, Outcome.Unknown unknown) => !unknown.IsForgotten
         || (!change.IsRetry && (change.Fingerprint == 0 || change.Operation.Returns != Returns.Value));
 
     /// <summary>
@@ -106,7 +106,7 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
     /// The outcome, which carries a fence report if the dispatch was not applied and never will be; and the nodes that
     /// have failed so far.
     /// </returns>
-    private async Task<(WriteResult, NodeSet)> CloseFenceAsync(LostDispatch lost, NodeSet failed, Deadline deadline)
+    private async Task<(Outcome, NodeSet)> CloseFenceAsync(LostDispatch lost, NodeSet failed, Deadline deadline)
     {
         var fence = lost.Fence;
 
@@ -125,8 +125,8 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
             var answer = await ownerClient.ChangeAsync(owner, lost.Key, lookup, end);
 
             // The entry has the id, so the change was applied. "Forgotten" means that its returned value is gone.
-            if (answer is WriteResult.Committed or WriteResult.Unknown { IsForgotten: true }) return (answer, failed);
-            if (answer is WriteResult.NotApplied { Fenced: { } report })
+            if (answer is Outcome.Committed or Outcome.Unknown { IsForgotten: true }) return (answer, failed);
+            if (answer is Outcome.Fenced report)
             {
                 // A missing id is final only under a term above the fence. Under a lower one, the lost dispatch could
                 // still be chosen, and the next one would apply the change twice (rule R69).
@@ -145,11 +145,11 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
     /// Finds out whether a dispatch was applied before its fence was closed, when the entry lacks its id. The ids that
     /// the entry has dropped are searched at the replicas.
     /// </summary>
-    private async Task<WriteResult> JudgeAsync(LostDispatch lost, Fence fence, FenceReport report, Deadline deadline)
+    private async Task<Outcome> JudgeAsync(LostDispatch lost, Fence fence, Outcome.Fenced report, Deadline deadline)
     {
         // A clear removes all operation ids of a key. So does erasing its tombstone, which is possible after the grace
         // period.
-        if (report.Epoch != fence.Epoch) return OutcomeTable.Forgotten;
+        if (report.Epoch != fence.Epoch) return Outcome.Forgotten;
         if (cluster.Clock.Now - lost.SentAt >= cluster.Timing.Grace) return lost.Unknown;
         // If the clocks jumped meanwhile, a node that has not noticed may have mistaken the id's timestamp for a future
         // one, and lowered it. The search must then go all the way back (rule R151).
@@ -160,7 +160,7 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
 
         // "Not applied" is certain only if the search covered every id back to the time in the fence. Otherwise the id
         // could be among those that are lost.
-        return result ?? (horizon.Covers(fence.Mark) ? report.ToResult() : OutcomeTable.Forgotten);
+        return result ?? (horizon.Covers(fence.Mark) ? report : Outcome.Forgotten);
     }
 
     /// <summary>
@@ -172,5 +172,5 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
 
     /// <summary>A dispatch whose outcome is unknown.</summary>
     /// <param name="SentAt">When the dispatch was sent, on <see cref="OperationClock.Now"/>.</param>
-    private sealed record LostDispatch(Key Key, Change Change, Fence Fence, long SentAt, WriteResult.Unknown Unknown);
+    private sealed record LostDispatch(Key Key, Change Change, Fence Fence, long SentAt, Outcome.Unknown Unknown);
 }

@@ -13,7 +13,7 @@ internal sealed class CommandStore(ClusterContext cluster, KeyReads reads, Chang
 
     public Task<ReadResult> GetAsync(OperationId command) => reads.GetAsync(KeyOf(command), cluster.Clock.Deadline);
 
-    public Task<WriteResult> CompareAndSetAsync(OperationId command, Value? receipt, long? revision)
+    public Task<Outcome> CompareAndSetAsync(OperationId command, Value? receipt, long? revision)
     {
         var condition = revision is { } known ? Condition.At(known) : Condition.Absent;
         var change = new Change(cluster.Ids.Next(), receipt, condition)

@@ -25,7 +25,7 @@ internal sealed class OwnerClient(
     private const int StepPause = 10;
 
     /// <summary>Sends a change or an outcome lookup once: to the given owner, or to a proposer of this node.</summary>
-    public Task<WriteResult> ChangeAsync(NodeId owner, Key key, IForwardable request, Deadline deadline)
+    public Task<Outcome> ChangeAsync(NodeId owner, Key key, IForwardable request, Deadline deadline)
     {
         if (owner == cluster.Self) return operations.RunAsync(key, request, deadline);
 
@@ -62,18 +62,18 @@ internal sealed class OwnerClient(
             var proposed = await (owner == cluster.Self
                 ? operations.TryStepAsync(key, step, deadline)
                 : StepAtAsync(owner, key, step, deadline));
-            if (proposed.Result is WriteResult.Committed or WriteResult.InsufficientStorage) return proposed;
+            if (proposed.Result is Outcome.Committed or Outcome.InsufficientStorage) return proposed;
 
             // The last try may have had almost no time, so its failure would hide that a lock was in the way.
             if (hasMetLock && cluster.Clock.IsPast(deadline)
-                && proposed.Result is WriteResult.NotApplied or WriteResult.Unknown)
-                return new(cluster.Refusals.MostSpecific(OutcomeTable.LockedTooLong), null);
+                && proposed.Result is Outcome.NotApplied or Outcome.Unknown)
+                return new(cluster.Refusals.MostSpecific(Outcome.LockedTooLong), null);
             if (cluster.Clock.IsPast(deadline) || isWanted?.Invoke() is false) return proposed;
             hasMetLock |= step is LockStep.Take && proposed.Result
-                is WriteResult.ConditionFailed or WriteResult.NotApplied { Cause: Cause.LockedTooLong };
+                is Outcome.ConditionFailed or Outcome.NotApplied { Cause: Cause.LockedTooLong };
 
             // The lock request was handed back, because the key may have another owner by now (rule R96).
-            if (proposed.Result is WriteResult.ConditionFailed) continue;
+            if (proposed.Result is Outcome.ConditionFailed) continue;
             if (owner != cluster.Self) failed = failed.With(owner);
             else if (!cluster.Node.HasVote || cluster.Replicas.LacksMajority) return proposed;
             else await cluster.Clock.PauseAsync(StepPause, CancellationToken.None);
@@ -81,8 +81,8 @@ internal sealed class OwnerClient(
     }
 
     /// <summary>The result of an operation that was sent to the owner, and got no answer.</summary>
-    private static WriteResult.Unknown Silent(NodeId owner) =>
-        new($"Node {owner}, which owns the key, did not answer.") { IsOwnerSilent = true };
+    private static Outcome.Unknown Silent(NodeId owner) =>
+        new($"Node {owner}, which owns the key, did not answer.") { Cause = Cause.OwnerSilent };
 
     private async Task<Proposed> StepAtAsync(NodeId owner, Key key, LockStep? step, Deadline deadline) =>
         await SendAsync(owner, new PeerRequest.ForwardStep(key, step, 0), deadline) is PeerReply.Stepped stepped
@@ -93,27 +93,27 @@ internal sealed class OwnerClient(
     /// Loads the key's row, which shows whether this node should propose the change itself. If the disk takes too long,
     /// the change goes to the owner.
     /// </summary>
-    private async Task<WriteResult> FetchAndChangeAsync(NodeId owner, Key key, Dispatch dispatch, Deadline deadline)
+    private async Task<Outcome> FetchAndChangeAsync(NodeId owner, Key key, Dispatch dispatch, Deadline deadline)
     {
         if (await rows.FetchAsync(key, cluster.Clock, deadline.NotAfter(cluster.Clock.RoundEnd)))
             return await ChangeHereOrAtAsync(owner, key, dispatch, deadline);
         return await ChangeAtAsync(owner, key, dispatch, deadline);
     }
 
-    private Task<WriteResult> ChangeHereOrAtAsync(NodeId owner, Key key, Dispatch dispatch, Deadline deadline) =>
+    private Task<Outcome> ChangeHereOrAtAsync(NodeId owner, Key key, Dispatch dispatch, Deadline deadline) =>
         writers.ProposesItself(key, dispatch.Change, cluster.Share?.OwnerOf(key) == owner)
             ? BypassOwnerAsync(owner, key, dispatch, deadline)
             : ChangeAtAsync(owner, key, dispatch, deadline);
 
-    private async Task<WriteResult> BypassOwnerAsync(NodeId owner, Key key, Dispatch dispatch, Deadline deadline)
+    private async Task<Outcome> BypassOwnerAsync(NodeId owner, Key key, Dispatch dispatch, Deadline deadline)
     {
         var result = await operations.ChangeAsync(key, dispatch.Change, deadline, dispatch.Fence, bypassesOwner: true);
-        return result is WriteResult.NotApplied { Cause: Cause.AskOwner }
+        return result is Outcome.NotApplied { Cause: Cause.AskOwner }
             ? await ChangeAtAsync(owner, key, dispatch, deadline)
             : result;
     }
 
-    private async Task<WriteResult> ChangeAtAsync(NodeId owner, Key key, IForwardable request, Deadline deadline) =>
+    private async Task<Outcome> ChangeAtAsync(NodeId owner, Key key, IForwardable request, Deadline deadline) =>
         await SendAsync(owner, new PeerRequest.Forward(key, request, 0), deadline).OffScheduler() switch
         {
             // The request was never sent. If it had been, proposing it here could apply it twice (rule R17).

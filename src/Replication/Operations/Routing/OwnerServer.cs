@@ -47,7 +47,7 @@ internal sealed class OwnerServer(ClusterContext cluster, KeyOperations operatio
     private static PeerReply.Stepped Stepped(LockStep? step, Proposed proposed) =>
         new(proposed.Result, step is LockStep.Release or LockStep.Purge ? null : proposed.Entry);
 
-    private static PeerReply Refusal(PeerRequest.ForOwner request, WriteResult.NotApplied why) => request switch
+    private static PeerReply Refusal(PeerRequest.ForOwner request, Outcome.NotApplied why) => request switch
     {
         PeerRequest.Forward { Request: null } => new PeerReply.ReadDone(new ReadResult.Unavailable(why.Reason)),
         PeerRequest.Forward => new PeerReply.Written(why),

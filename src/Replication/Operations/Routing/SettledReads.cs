@@ -14,7 +14,7 @@ internal sealed class SettledReads(ClusterContext cluster, OwnerClient ownerClie
         // Run a round without a change. It supersedes or adopts every earlier accept, even if the key is absent.
         var (result, chosen) = await ownerClient.StepAsync(key, null, deadline);
         if (chosen is null)
-            return new ReadResult.Unavailable((result as WriteResult.NotApplied)?.Reason ?? Refusals.NoAnswer);
+            return new ReadResult.Unavailable((result as Outcome.NotApplied)?.Reason ?? Refusals.NoAnswer);
 
         // The stranded write may instead be the commit record of the transaction that holds this lock.
         if (chosen.Lock is { } held && !await LockResolver.DecideAsync(cluster, held.Execution, deadline))

@@ -14,17 +14,14 @@ internal sealed class Coordinator(
     ClusterContext cluster, Replica replica, OwnerClient ownerClient, KeyOperations operations,
     LocalProposers proposers, ChangeDispatcher dispatcher)
 {
-    private static readonly WriteResult Starved =
-        new WriteResult.NotApplied("Too many concurrent transactions on these keys: run fewer at a time.")
-        {
-            Cause = Cause.Contended,
-        };
+    private static readonly Outcome Starved =
+        new Outcome.NotApplied("Too many concurrent transactions on these keys: run fewer at a time.");
 
-    private static readonly WriteResult NotBegun =
-        new WriteResult.NotApplied("The transaction could not begin before its deadline.");
+    private static readonly Outcome NotBegun =
+        new Outcome.NotApplied("The transaction could not begin before its deadline.");
 
-    private static readonly WriteResult Backlogged =
-        new WriteResult.NotApplied("Too many transactions are waiting at this node: send fewer at a time.")
+    private static readonly Outcome Backlogged =
+        new Outcome.NotApplied("Too many transactions are waiting at this node: send fewer at a time.")
         {
             Cause = Cause.Overloaded,
         };
@@ -46,7 +43,7 @@ internal sealed class Coordinator(
 
     /// <summary>Runs a transaction, or finds the result of its earlier attempt.</summary>
     /// <param name="deadline">The deadline. One more round may follow it, to determine the outcome.</param>
-    public async Task<WriteResult> RunAsync(TransactionPlan plan, Deadline deadline)
+    public async Task<Outcome> RunAsync(TransactionPlan plan, Deadline deadline)
     {
         if (cluster.Refusals.NoVote is { } noVote) return noVote;
         var arrived = cluster.Clock.Now;
@@ -58,14 +55,13 @@ internal sealed class Coordinator(
         var result = await NoteAsync([stamp.Change, .. plan.Requests], deadline)
             ?? await CarryOutAsync(plan, stamp, deadline);
         // It cannot be applied now, but an earlier attempt may have been (rule R109).
-        if (result is WriteResult.InsufficientStorage or WriteResult.NotApplied { Cause: Cause.RetryLogIsFull })
+        if (result is Outcome.InsufficientStorage or Outcome.NotApplied { Cause: Cause.RetryLogIsFull })
             result = cluster.RetryLog.Counted(await _instant.TryAsync(plan, stamp, deadline) ?? result);
 
         // An earlier attempt may itself have made the keys too large, and a rejection would hide its commit
         // (rule R109). Oversized writes need no such search: they are measured only after an earlier attempt has been
         // ruled out.
-        if (result is WriteResult.TooLong && !ReferenceEquals(result, TransactionPlan.TooMuchWritten)
-            && stamp.Change.Fingerprint != 0)
+        if (result is Outcome.TooLong { Cause: not Cause.TooMuchWritten } && stamp.Change.Fingerprint != 0)
             return await _instant.FindEarlierAsync(plan, stamp, deadline) ?? result;
         return result;
 
@@ -75,7 +71,7 @@ internal sealed class Coordinator(
 
     /// <summary>Records the retries among the requests in the retry log (rule R104).</summary>
     /// <returns>Why that failed; null if it succeeded.</returns>
-    private async ValueTask<WriteResult?> NoteAsync(Change[] requests, Deadline deadline)
+    private async ValueTask<Outcome?> NoteAsync(Change[] requests, Deadline deadline)
     {
         // Refresh the cached retry log before locking the keys, so that other operations do not wait for that read.
         if (!requests.Any(request => request.IsRetry))
@@ -89,7 +85,7 @@ internal sealed class Coordinator(
     /// Runs a transaction under locks if it is likely to write. Otherwise reads its keys without locks, and locks them
     /// only if that does not decide it.
     /// </summary>
-    private async Task<WriteResult> CarryOutAsync(TransactionPlan plan, ChangeAttempt stamp, Deadline deadline)
+    private async Task<Outcome> CarryOutAsync(TransactionPlan plan, ChangeAttempt stamp, Deadline deadline)
     {
         if (plan.MayWrite.Count > 0)
         {
@@ -99,10 +95,10 @@ internal sealed class Coordinator(
 
         // The transaction only reads, or its comparisons will probably fail (rule R101). An unknown outcome is not
         // final here: locking a key without an entry also reveals whether operation ids can have been erased with it.
-        if (await _instant.TryAsync(plan, stamp, deadline) is { } read and not WriteResult.Unknown)
+        if (await _instant.TryAsync(plan, stamp, deadline) is { } read and not Outcome.Unknown)
         {
             // If the read failed although a majority is reachable, large histories are a likely cause.
-            var mayBeTooLarge = read is WriteResult.NotApplied && cluster.Replicas.ReachesMajority;
+            var mayBeTooLarge = read is Outcome.NotApplied && cluster.Replicas.ReachesMajority;
             if (!mayBeTooLarge) return read;
             return await _size.RefusalAsync(plan, cluster.Clock.RoundEnd) ?? read;
         }
@@ -116,8 +112,8 @@ internal sealed class Coordinator(
 
     /// <summary>Queues a transaction to run under locks.</summary>
     /// <returns>Null if its comparisons will probably fail: it should then read without blocking others.</returns>
-    private Task<WriteResult?> LockAsync(TransactionPlan plan, ChangeAttempt stamp, Deadline deadline) =>
-        IsOutdated(plan) ? Task.FromResult<WriteResult?>(null) : Queue.RunAsync(new(plan, stamp, deadline)
+    private Task<Outcome?> LockAsync(TransactionPlan plan, ChangeAttempt stamp, Deadline deadline) =>
+        IsOutdated(plan) ? Task.FromResult<Outcome?>(null) : Queue.RunAsync(new(plan, stamp, deadline)
         {
             IsAlone = plan.Sharing == Sharing.Alone || plan.MoreKeys is not null || plan.Requests.Count > 0,
         });
@@ -158,7 +154,7 @@ internal sealed class Coordinator(
     /// The result of a transaction that timed out in the queue: overload if all commit slots are in use, and otherwise
     /// contention, because transactions that wait for one busy key use few slots.
     /// </summary>
-    private WriteResult OutOfTime() =>
+    private Outcome OutOfTime() =>
         cluster.Refusals.MostSpecific(IsBacklogged && Slots.Users >= SlotExecution.Slots ? Backlogged : Starved);
 
     /// <summary>

@@ -14,7 +14,7 @@ internal static class EarlierCommits
     /// A result if the transaction must not run, otherwise null; and the id and timestamps as updated from the retry
     /// log.
     /// </returns>
-    public static async ValueTask<(WriteResult? Earlier, ChangeAttempt Stamp)> FindAsync(
+    public static async ValueTask<(Outcome? Earlier, ChangeAttempt Stamp)> FindAsync(
         ClusterContext cluster, TransactionPlan plan, ChangeAttempt stamp, Entry[] entries, KeyState[] states,
         Deadline deadline)
     {
@@ -30,15 +30,14 @@ internal static class EarlierCommits
         var earlier = TransactionRules.Earlier(plan, stamp, entries);
         var isDropped = earlier is null && stamp.Change.Fingerprint != 0
             && plan.MayWrite.Any(index => cluster.DroppedIds.Find(plan.Keys[index], stamp, entries[index]) is not null);
-        if (earlier is not WriteResult.Unknown && !isDropped) return (earlier, stamp);
+        if (earlier is not Outcome.Unknown && !isDropped) return (earlier, stamp);
         var recalled = await Task.WhenAll(plan.MayWrite.Select(async index => KeyValuePair.Create(
             index, await EarlierAttempts.FindAsync(cluster, plan.Keys[index], stamp, entries[index], deadline))));
         earlier = TransactionRules.Earlier(plan, stamp, entries, recalled.ToDictionary());
         // The id was found among a key's dropped ids, so an attempt was applied. Other keys cannot rule that out,
         // because the client may have understated the retry's age (rule R125).
-        if (isDropped) earlier ??= OutcomeTable.Forgotten;
-        var isOpen = earlier is WriteResult.Unknown
-            && recalled.Any(key => ReferenceEquals(key.Value, EarlierAttempts.Unanswered));
+        if (isDropped) earlier ??= Outcome.Forgotten;
+        var isOpen = earlier is Outcome.Unknown && recalled.Any(key => key.Value?.Cause == Cause.SearchUnanswered);
         return (isOpen ? EarlierAttempts.Unanswered : earlier, stamp);
     }
 
@@ -46,7 +45,7 @@ internal static class EarlierCommits
     /// Looks for an earlier attempt of a single-key change whose receipt key has no answer. That attempt may have been
     /// applied without a receipt, so the key itself is searched (rule R181).
     /// </summary>
-    private static async Task<WriteResult?> FindChangeAsync(
+    private static async Task<Outcome?> FindChangeAsync(
         ClusterContext cluster, TransactionPlan plan, ChangeAttempt stamp, Entry[] entries, Deadline deadline)
     {
         var change = stamp.Change;
@@ -56,10 +55,10 @@ internal static class EarlierCommits
         if (isAtRevision || plan.IsRuledOut?.Invoke(index => !stamp.MayBeDroppedBy(entries[index])) is true)
             stamp = stamp with { Change = change with { FirstSentAfter = UnixTime.None } };
         var found = await EarlierAttempts.FindAsync(cluster, plan.Keys[0], stamp, entries[0], deadline);
-        if (found is WriteResult.Committed || entries[plan.ReceiptIndex!.Value].Find(change.Id) is null) return found;
+        if (found is Outcome.Committed || entries[plan.ReceiptIndex!.Value].Find(change.Id) is null) return found;
 
         // The change was applied, but a full disk or a large value kept its answer out of the receipt.
-        if (change.Operation.Returns != Returns.Nothing) return OutcomeTable.Forgotten;
-        return new WriteResult.Committed(0, false);
+        if (change.Operation.Returns != Returns.Nothing) return Outcome.Forgotten;
+        return new Outcome.Committed(0, false) { Cause = Cause.AnswerLost };
     }
 }

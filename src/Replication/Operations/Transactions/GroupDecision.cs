@@ -57,7 +57,7 @@ internal sealed class GroupDecision(
 
     /// <summary>Decides one transaction and adds its writes to the record, or leaves it for the next group.</summary>
     /// <returns>Its result, if that does not depend on the commit.</returns>
-    private async ValueTask<WriteResult?> DecideAsync(GroupMember member, TransactionPlan plan)
+    private async ValueTask<Outcome?> DecideAsync(GroupMember member, TransactionPlan plan)
     {
         Entry[] chosen = [.. plan.Keys.Select(key => locked[group.IndexOf(key)])];
         var entries = Writes.Count == 0 ? chosen : [.. plan.Keys.Zip(chosen, Current)];

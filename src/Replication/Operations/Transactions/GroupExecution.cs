@@ -13,8 +13,8 @@ internal sealed class GroupExecution(
 {
     private static readonly Dictionary<Key, LockedWrite> NoWrites = [];
 
-    private static readonly WriteResult Undecided =
-        new WriteResult.Unknown("The commit was sent, and no majority of the replicas answered in time.");
+    private static readonly Outcome Undecided =
+        new Outcome.Unknown("The commit was sent, and no majority of the replicas answered in time.");
 
     private Entry[] _entries = new Entry[group.Keys.Count];
     private Task<Proposed>[] _locks = new Task<Proposed>[group.Keys.Count];
@@ -38,7 +38,7 @@ internal sealed class GroupExecution(
         cluster.Transactions.Begin(slot.Execution, () => _locked.TrySetResult(new(null, ExecutionEnd.Conflict)));
         for (var i = 0; i < _locks.Length; i++) _locks[i] = LockOrFailAsync(i, deadline);
         var decided = new List<GroupMember>();
-        WriteResult? result = null;
+        Outcome? result = null;
         try
         {
             var setback = await _locked.Task;
@@ -68,7 +68,7 @@ internal sealed class GroupExecution(
         }
         // A read-only transaction is never in doubt: unless the commit succeeded, it simply runs again.
         foreach (var member in decided)
-            if (result is WriteResult.Committed || (result is not null && member.Plan.MayWrite.Count > 0))
+            if (result is Outcome.Committed || (result is not null && member.Plan.MayWrite.Count > 0))
                 member.Outcome = result;
     }
 
@@ -80,13 +80,13 @@ internal sealed class GroupExecution(
     {
         _end = setback.End;
         if (setback.Result is not { } failure) return;
-        var concernsAll = group.Members.Count == 1 || failure is WriteResult.InsufficientStorage
+        var concernsAll = group.Members.Count == 1 || failure is Outcome.InsufficientStorage
             || cluster.Refusals.NoVote is not null || cluster.Replicas.LacksMajority;
         var naming = group.Members.FindAll(member => setback.Key is { } key && member.Plan.Keys.Contains(key));
         foreach (var member in group.Members)
             if (concernsAll || (naming.Count < group.Members.Count && naming.Contains(member)))
                 member.TrySetResult(failure);
-            else member.IsAlone |= failure is WriteResult.TooLong;
+            else member.IsAlone |= failure is Outcome.TooLong;
     }
 
     /// <summary>
@@ -124,7 +124,7 @@ internal sealed class GroupExecution(
     {
         var take = new LockStep.Take(group.LockOf(index, slot.Execution));
         var proposed = await ownerClient.StepAsync(group.Keys[index], take, deadline, () => !_locked.Task.IsCompleted);
-        if (proposed is not { Result: WriteResult.Committed, Entry: { } entry } || entry.Lock != take.Lock)
+        if (proposed is not { Result: Outcome.Committed, Entry: { } entry } || entry.Lock != take.Lock)
             _locked.TrySetResult(new(FailureOf(proposed.Result), ExecutionEnd.Aborted, group.Keys[index]));
         else if (Interlocked.Add(ref _valueBytes, entry.Value?.Bytes.Length ?? 0) > First.MaxValueBytes)
             _locked.TrySetResult(new(TransactionRules.TooMuchRead(First), ExecutionEnd.Aborted));
@@ -142,10 +142,10 @@ internal sealed class GroupExecution(
     /// Maps a failed lock to the transaction's result. The transaction is not applied even if the lock's outcome is
     /// unknown. Returns null if it should be retried.
     /// </summary>
-    private static WriteResult? FailureOf(WriteResult locking) => locking switch
+    private static Outcome? FailureOf(Outcome locking) => locking switch
     {
-        WriteResult.Unknown(var reason) => new WriteResult.NotApplied(reason),
-        WriteResult.NotApplied or WriteResult.InsufficientStorage => locking,
+        Outcome.Unknown(var reason) => new Outcome.NotApplied(reason),
+        Outcome.NotApplied or Outcome.InsufficientStorage => locking,
         _ => null,
     };
 
@@ -153,7 +153,7 @@ internal sealed class GroupExecution(
     /// Stores the commit record and begins to release the keys. Even without writes the record is needed, because only
     /// it proves that all locks were held together (rule R91).
     /// </summary>
-    private async Task<WriteResult?> CommitAsync(Dictionary<Key, LockedWrite> writes, Value record, Deadline deadline)
+    private async Task<Outcome?> CommitAsync(Dictionary<Key, LockedWrite> writes, Value record, Deadline deadline)
     {
         var end = deadline.NotBefore(cluster.Clock.RoundEnd);
         var (revision, hasWon) = await slots.GiveBackOnErrorAsync(slot, slots.DecideAsync(slot.Execution, record, end));
@@ -209,13 +209,13 @@ internal sealed class GroupExecution(
             CanWait = group.IsIsolated,
         };
         var released = await ownerClient.StepAsync(key, release, cluster.Clock.Deadline);
-        if (isUnderWay && (await locking).Result is WriteResult.Committed)
+        if (isUnderWay && (await locking).Result is Outcome.Committed)
             released = await ownerClient.StepAsync(key, release, cluster.Clock.Deadline);
-        return released.Result is WriteResult.Committed;
+        return released.Result is Outcome.Committed;
     }
 
     /// <summary>Why an execution did not get all its locks.</summary>
     /// <param name="Result">The transaction's result; null if it should be retried.</param>
     /// <param name="Key">The key that could not be locked, if that is the cause.</param>
-    private sealed record Setback(WriteResult? Result, ExecutionEnd End, Key? Key = null);
+    private sealed record Setback(Outcome? Result, ExecutionEnd End, Key? Key = null);
 }

@@ -9,7 +9,7 @@ namespace OrleansKv.Replication.Operations.Transactions;
 /// without blocking others.
 /// </summary>
 internal sealed class GroupMember(TransactionPlan plan, ChangeAttempt stamp, Deadline deadline)
-    : TaskCompletionSource<WriteResult?>(TaskCreationOptions.RunContinuationsAsynchronously)
+    : TaskCompletionSource<Outcome?>(TaskCreationOptions.RunContinuationsAsynchronously)
 {
     public TransactionPlan Plan => plan;
 
@@ -22,7 +22,7 @@ internal sealed class GroupMember(TransactionPlan plan, ChangeAttempt stamp, Dea
     /// The outcome of the transaction's commit, held here until it is returned. If the transaction was the only one to
     /// commit, that happens once the queue has freed its keys, so that the caller's next transaction need not wait.
     /// </summary>
-    public WriteResult? Outcome { get; set; }
+    public Outcome? Outcome { get; set; }
 
     /// <summary>When the member's latest execution began, on <see cref="OperationClock.Now"/>.</summary>
     public long LastStart { get; set; }

@@ -21,8 +21,8 @@ internal sealed class InstantRead(
     /// <summary>How many keys are read in parallel to find an earlier attempt. Each may hold a 1 MiB value.</summary>
     private const int SearchedTogether = 8;
 
-    private static readonly WriteResult NoMemory =
-        new WriteResult.NotApplied("Too many large values are being read: read fewer at a time.")
+    private static readonly Outcome NoMemory =
+        new Outcome.NotApplied("Too many large values are being read: read fewer at a time.")
         {
             Cause = Cause.Overloaded,
         };
@@ -31,7 +31,7 @@ internal sealed class InstantRead(
     /// <param name="stamp">The transaction's operation id and timestamps.</param>
     /// <param name="first">If the plan chose additional keys from the states of its first keys, those states.</param>
     /// <returns>Null if the keys have to be locked: they kept changing, or the transaction writes.</returns>
-    public async Task<WriteResult?> TryAsync(
+    public async Task<Outcome?> TryAsync(
         TransactionPlan plan, ChangeAttempt stamp, Deadline deadline, KeyState[]? first = null)
     {
         var began = cluster.Clock.Now;
@@ -45,7 +45,7 @@ internal sealed class InstantRead(
             if (proven is null) return TransactionRules.TooMuchRead(plan);
             var got = await Task.WhenAll(plan.Keys.Select((key, i) => GetAsync(key, proven[i], deadline, held)));
             if (held.IsRefused) return NoMemory;
-            if (got.Contains(null)) return new WriteResult.NotApplied(Refusals.NoAnswer);
+            if (got.Contains(null)) return new Outcome.NotApplied(Refusals.NoAnswer);
             var states = Array.ConvertAll(got, read => TransactionRules.StateOf(read!.Entry, read.Epoch));
             if (states.Sum(state => (long)(state.Value?.Bytes.Length ?? 0)) > plan.MaxValueBytes)
                 return TransactionRules.TooMuchRead(plan);
@@ -70,7 +70,7 @@ internal sealed class InstantRead(
     /// it may write can have its id, and they need not be read atomically.
     /// </summary>
     /// <returns>Null if no earlier attempt has committed.</returns>
-    public async Task<WriteResult?> FindEarlierAsync(TransactionPlan plan, ChangeAttempt stamp, Deadline deadline)
+    public async Task<Outcome?> FindEarlierAsync(TransactionPlan plan, ChangeAttempt stamp, Deadline deadline)
     {
         // A few keys usually rule out an earlier attempt, which saves reading up to a gigabyte for a refusal.
         if (plan.MayWrite.Count > SearchedTogether && plan.IsRuledOut is { } isRuledOut)
@@ -103,7 +103,7 @@ internal sealed class InstantRead(
     /// <summary>
     /// Decides the transaction on the entries of one instant. They reveal an earlier attempt just as locked entries do.
     /// </summary>
-    private async Task<WriteResult?> DecideAsync(
+    private async Task<Outcome?> DecideAsync(
         TransactionPlan plan, ChangeAttempt stamp, ProvenEntry[] read, KeyState[] states, Deadline deadline)
     {
         if (plan.MayWrite.Count > 0)

@@ -1,5 +1,6 @@
 using OrleansKv.Consensus;
 using OrleansKv.Consensus.Binary;
+using OrleansKv.Consensus.Codec;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Routing;
 using OrleansKv.Replication.Peers;
@@ -15,7 +16,7 @@ internal sealed class Receipts(
     ClusterContext cluster, Coordinator coordinator, ChangeDispatcher dispatcher, OwnerClient ownerClient)
 {
     /// <summary>Runs a transaction, or finds the answer to its earlier attempt.</summary>
-    public Task<WriteResult> TransactAsync(TransactionPlan plan, Deadline deadline)
+    public Task<Outcome> TransactAsync(TransactionPlan plan, Deadline deadline)
     {
         var receipt = plan.Keys.Count;
         var receipted = plan with
@@ -45,10 +46,10 @@ internal sealed class Receipts(
     }
 
     /// <summary>Applies a change of one key, or finds the answer to its earlier attempt.</summary>
-    public async Task<WriteResult> ChangeAsync(Key key, Change change, Deadline deadline)
+    public async Task<Outcome> ChangeAsync(Key key, Change change, Deadline deadline)
     {
         var began = cluster.Time.GetTimestamp();
-        WriteResult? decided = null;
+        Outcome? decided = null;
         var plan = new TransactionPlan([key], new HashSet<int> { 0 }, (states, now) => new(Decide(states[0], now)))
         {
             Identity = change,
@@ -57,10 +58,10 @@ internal sealed class Receipts(
         return await TransactAsync(plan, deadline) switch
         {
             // The key itself had the result of an earlier attempt.
-            WriteResult.Committed { Revision: > 0 } earlier => earlier,
-            WriteResult.Committed { Value: { } answer } => Decode(answer),
-            WriteResult.Committed done when ReferenceEquals(done, TransactionRules.Done) => decided!,
-            WriteResult.InsufficientStorage when change.IsDelete =>
+            Outcome.Committed { Revision: > 0 } earlier => earlier,
+            Outcome.Committed { Value: { } answer } => Decode(answer),
+            Outcome.Committed { Cause: not Cause.AnswerLost } => decided!,
+            Outcome.InsufficientStorage when change.IsDelete =>
                 await DeleteOnFullDisksAsync(key, change.After(cluster.Time.GetElapsedTime(began)), deadline),
             var other => other,
         };
@@ -70,9 +71,9 @@ internal sealed class Receipts(
             var entry = new Entry(0, state.Revision, state.Value, state.Expiry.Milliseconds, 0, []);
             var update = change.Condition.Holds(entry)
                 ? ChangeRules.Apply(change.ExpiringFrom(now), entry)
-                : Update.Refuse(new WriteResult.ConditionFailed(entry.RevisionOfValue));
+                : Update.Refuse(new Outcome.ConditionFailed(entry.RevisionOfValue));
             if (update.Refusal is { } refusal) return new([]) { Answer = Encode(decided = refusal) };
-            var result = new WriteResult.Committed(entry.Revision + 1, entry.IsTombstone, update.Number)
+            var result = new Outcome.Committed(entry.Revision + 1, entry.IsTombstone, update.Number)
             {
                 Value = update.Returned,
             };
@@ -87,47 +88,47 @@ internal sealed class Receipts(
     /// Looks for a receipt on behalf of a retry that keeps none itself, after its keys have forgotten it (rule R181).
     /// </summary>
     /// <returns>Committed with the stored answer as its value, or a mismatch; null if no answer is found.</returns>
-    public async Task<WriteResult?> FindAsync(IReadOnlyList<Key> keys, Change request, Deadline deadline) =>
+    public async Task<Outcome?> FindAsync(IReadOnlyList<Key> keys, Change request, Deadline deadline) =>
         request.Fingerprint != 0
         && (await ownerClient.StepAsync(ReceiptKeys.Of(request.Id, keys), null, deadline)).Proven?.Entry is { } receipt
             ? TransactionRules.AnswerIn(receipt, request)
             : null;
 
     /// <summary>Like <see cref="FindAsync"/>, but decodes the answer to a change of one key.</summary>
-    public async Task<WriteResult?> FindChangeAsync(Key key, Change change, Deadline deadline)
+    public async Task<Outcome?> FindChangeAsync(Key key, Change change, Deadline deadline)
     {
         var found = await FindAsync([key], change, deadline);
-        return found is WriteResult.Committed { Value: { } answer } ? Decode(answer) : found;
+        return found is Outcome.Committed { Value: { } answer } ? Decode(answer) : found;
     }
 
     /// <summary>
     /// Deletes a key without a transaction, because full disks refuse locks (rule R182). The receipt follows as a
     /// second delete, which has room for the id but not for the answer. Until then the key's tombstone has the id.
     /// </summary>
-    private async Task<WriteResult> DeleteOnFullDisksAsync(Key key, Change delete, Deadline deadline)
+    private async Task<Outcome> DeleteOnFullDisksAsync(Key key, Change delete, Deadline deadline)
     {
         delete = (await cluster.DateRetriesAsync([delete], deadline))[0];
         var result = await dispatcher.RunAsync(key, delete, deadline);
-        if (result is not WriteResult.Committed) return result;
+        if (result is not Outcome.Committed) return result;
         var mark = new Change(delete.Id, null, default)
         {
             Fingerprint = delete.Fingerprint,
             Options = ChangeOptions.Bulk,
         };
-        return await dispatcher.RunAsync(ReceiptKeys.Of(delete.Id, [key]), mark, deadline) is WriteResult.Committed
+        return await dispatcher.RunAsync(ReceiptKeys.Of(delete.Id, [key]), mark, deadline) is Outcome.Committed
             ? result
-            : new WriteResult.Unknown("The receipt of the delete could not be stored in time.");
+            : new Outcome.Unknown("The receipt of the delete could not be stored in time.");
     }
 
     /// <summary>Encodes the answer to a change. The format is persistent (src/Consensus/Codec/FORMAT.md).</summary>
-    private static ReadOnlyMemory<byte> Encode(WriteResult result)
+    private static ReadOnlyMemory<byte> Encode(Outcome result)
     {
         var to = new ByteWriter(16);
         OutcomeCodec.Write(to, result);
         return to.WrittenMemory;
     }
 
-    private static WriteResult Decode(Value answer)
+    private static Outcome Decode(Value answer)
     {
         var from = new ByteReader(answer.Bytes.Span);
         return OutcomeCodec.ReadWrite(ref from);

@@ -84,8 +84,8 @@ internal sealed class SlotPool(ClusterContext cluster, OwnerClient ownerClient, 
         Deadline deadline)
     {
         var first = await ProposeAsync(execution, record, deadline);
-        if (first.Result is WriteResult.Committed) return (execution.Revision + 1, true);
-        if (first.Result is not WriteResult.Unknown) return (0, false);
+        if (first.Result is Outcome.Committed) return (execution.Revision + 1, true);
+        if (first.Result is not Outcome.Unknown) return (0, false);
         // The commit may still be in flight, and only an abort can keep it from being chosen later.
         for (var end = deadline.NotBefore(cluster.Clock.RoundEnd); !cluster.Clock.IsPast(end);)
         {
@@ -133,14 +133,14 @@ internal sealed class SlotPool(ClusterContext cluster, OwnerClient ownerClient, 
         var abort = FirstOpening();
         while (await proposers.ProposeAsync(slot.SlotKey, abort, deadline) is { Entry: { } entry } proposed)
         {
-            if (proposed.Result is WriteResult.Committed opened) return opened.Revision;
+            if (proposed.Result is Outcome.Committed opened) return opened.Revision;
 
             // The record may be the only copy of committed writes, so they are applied before it is replaced (R94).
             var state = SlotState.Of(entry);
             var last = slot with { Revision = entry.Revision - 1 };
             var releases =
                 state.Record.Keys.Select(key => ownerClient.StepAsync(key, state.ReleaseOf(last, key), deadline));
-            if ((await Task.WhenAll(releases)).Any(released => released.Result is not WriteResult.Committed)) return 0;
+            if ((await Task.WhenAll(releases)).Any(released => released.Result is not Outcome.Committed)) return 0;
             abort = entry.IsTombstone
                 ? FirstOpening() // still no value, so there is no revision to compare: create the slot again
                 : LockResolver.Decision(cluster, slot with { Revision = entry.Revision }, SlotState.Empty);

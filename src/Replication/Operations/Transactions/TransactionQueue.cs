@@ -11,7 +11,7 @@ namespace OrleansKv.Replication.Operations.Transactions;
 /// <param name="execution">Runs one execution for a group, and gives some or all of its members their results.</param>
 /// <param name="outOfTime">The result for a transaction that misses its deadline or may not be retried.</param>
 internal sealed class TransactionQueue(
-    ClusterContext cluster, Func<TransactionGroup, Task> execution, Func<WriteResult> outOfTime)
+    ClusterContext cluster, Func<TransactionGroup, Task> execution, Func<Outcome> outOfTime)
 {
     private readonly Lock _gate = new();
 
@@ -34,7 +34,7 @@ internal sealed class TransactionQueue(
     /// <summary>The number of transactions that run or wait.</summary>
     public int Count => Volatile.Read(ref _count);
 
-    public async Task<WriteResult?> RunAsync(GroupMember member)
+    public async Task<Outcome?> RunAsync(GroupMember member)
     {
         var arrived = cluster.Clock.Now;
         bool waits, isIsolated;
@@ -57,7 +57,7 @@ internal sealed class TransactionQueue(
 
             // If waiting for conflicts took most of the time, blame the timeout on them, whichever step ran last.
             var wasStarved = member.LastStart - arrived > Math.Abs(member.Deadline.Milliseconds - member.LastStart);
-            return wasStarved && result is WriteResult.NotApplied && cluster.Clock.IsPast(member.Deadline)
+            return wasStarved && result is Outcome.NotApplied && cluster.Clock.IsPast(member.Deadline)
                 ? outOfTime()
                 : result;
         }

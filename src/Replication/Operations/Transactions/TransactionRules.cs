@@ -6,7 +6,7 @@ namespace OrleansKv.Replication.Operations.Transactions;
 /// <summary>Derives a transaction's input, its writes and the result of its retries from entries. No I/O.</summary>
 public static class TransactionRules
 {
-    public static readonly WriteResult Done = new WriteResult.Committed(0, false);
+    public static readonly Outcome Done = new Outcome.Committed(0, false);
 
     /// <summary>
     /// The total size up to which every written key keeps a copy of the transaction's results for a retry. Several
@@ -14,11 +14,11 @@ public static class TransactionRules
     /// </summary>
     private const int SharedReceiptBytes = 4096;
 
-    public static WriteResult TooMuchRead(TransactionPlan plan) => new WriteResult.TooLong(
+    public static Outcome TooMuchRead(TransactionPlan plan) => new Outcome.TooLong(
         $"The keys of a transaction may hold at most {plan.MaxValueBytes:N0} bytes together: use fewer keys. "
         + "Nothing was changed.");
 
-    public static WriteResult TooMuchLocked(TransactionPlan plan) => new WriteResult.TooLong(
+    public static Outcome TooMuchLocked(TransactionPlan plan) => new Outcome.TooLong(
         $"The keys of a transaction may hold at most {plan.MaxLockedBytes:N0} bytes together, including their "
         + "histories and the values kept for retries: use fewer keys, or shorten their history. Nothing was changed.");
 
@@ -50,24 +50,24 @@ public static class TransactionRules
     /// For each key that the transaction may write, the result of searching its dropped operation ids (rule R108).
     /// </param>
     /// <returns>Null if it is certain that no earlier request has committed.</returns>
-    public static WriteResult? Earlier(
-        TransactionPlan plan, ChangeAttempt stamp, Entry[] entries, Dictionary<int, WriteResult?>? recalled = null)
+    public static Outcome? Earlier(
+        TransactionPlan plan, ChangeAttempt stamp, Entry[] entries, Dictionary<int, Outcome?>? recalled = null)
     {
         if (stamp.Change.Fingerprint == 0) return null;
         var found = plan.MayWrite.Select(i => entries[i].Find(stamp.Change.Id)).OfType<AppliedChange>().ToList();
-        if (found.Any(applied => !stamp.Change.IsRequestOf(applied))) return new WriteResult.IdempotencyMismatch();
-        var kept = recalled?.Values.Select(result => (result as WriteResult.Committed)?.Value)
+        if (found.Any(applied => !stamp.Change.IsRequestOf(applied))) return new Outcome.IdempotencyMismatch();
+        var kept = recalled?.Values.Select(result => (result as Outcome.Committed)?.Value)
             ?? found.Select(applied => applied.Value);
         if (kept.OfType<Value>().ToList() is [_, ..] receipts)
             return plan.JoinReceipts(receipts) is { } receipt
-                ? new WriteResult.Committed(0, false) { Value = receipt }
-                : OutcomeTable.Forgotten;
+                ? new Outcome.Committed(0, false) { Value = receipt }
+                : Outcome.Forgotten;
 
         // If the id was found without its stored result, or the keys may have dropped the id, running the transaction
         // again could commit it twice.
         return found.Count == 0 && (plan.IsRuledOut?.Invoke(IsUntouched) ?? plan.MayWrite.All(IsUntouched))
             ? null
-            : OutcomeTable.Forgotten;
+            : Outcome.Forgotten;
 
         bool IsUntouched(int index) =>
             recalled is null ? !stamp.MayBeDroppedBy(entries[index]) : recalled[index] is null;
@@ -75,11 +75,11 @@ public static class TransactionRules
 
     /// <summary>Looks for an earlier attempt of a request in the entry of its receipt key (rule R180).</summary>
     /// <returns>Committed with the stored answer as its value, or a mismatch; null if no answer is stored.</returns>
-    public static WriteResult? AnswerIn(Entry receipt, Change request) =>
+    public static Outcome? AnswerIn(Entry receipt, Change request) =>
         (receipt.Find(RejectionId(request)) ?? receipt.Find(request.Id)) switch
         {
-            { } other when other.Fingerprint != request.Fingerprint => new WriteResult.IdempotencyMismatch(),
-            { Value: { } answer } => new WriteResult.Committed(0, false) { Value = answer },
+            { } other when other.Fingerprint != request.Fingerprint => new Outcome.IdempotencyMismatch(),
+            { Value: { } answer } => new Outcome.Committed(0, false) { Value = answer },
             _ => null,
         };
 

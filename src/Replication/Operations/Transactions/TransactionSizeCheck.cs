@@ -17,7 +17,7 @@ internal sealed class TransactionSizeCheck(ClusterContext cluster, Replica repli
 
     /// <summary>Refuses a transaction whose keys hold more bytes than its plan allows.</summary>
     /// <returns>Null if the keys seem small enough, or are too few to be worth reading.</returns>
-    public async ValueTask<WriteResult?> RefusalAsync(TransactionPlan plan, Deadline deadline)
+    public async ValueTask<Outcome?> RefusalAsync(TransactionPlan plan, Deadline deadline)
     {
         if (plan.Keys.Count <= plan.MaxLockedBytes / Limits.ValueBytes) return null;
         var size = new Size(plan, cluster.StoreTime.Median.Earliest);
@@ -34,7 +34,7 @@ internal sealed class TransactionSizeCheck(ClusterContext cluster, Replica repli
     }
 
     /// <summary>Measures the chosen entries, and stops as soon as they are too large.</summary>
-    private async Task<WriteResult?> ConfirmAsync(TransactionPlan plan, Deadline deadline)
+    private async Task<Outcome?> ConfirmAsync(TransactionPlan plan, Deadline deadline)
     {
         var size = new Size(plan, cluster.StoreTime.Median.Earliest);
         foreach (var keys in plan.Keys.Chunk(FetchedTogether))
@@ -71,7 +71,7 @@ internal sealed class TransactionSizeCheck(ClusterContext cluster, Replica repli
         private long _valueBytes;
         private long _entryBytes;
 
-        public WriteResult? Refusal =>
+        public Outcome? Refusal =>
             _valueBytes > plan.MaxValueBytes ? TransactionRules.TooMuchRead(plan)
             : _entryBytes > plan.MaxLockedBytes ? TransactionRules.TooMuchLocked(plan)
             : null;

@@ -138,13 +138,13 @@ internal static class HandoverCodec
         to.Flag(result.IsDone);
         to.Reason(result.Refusal ?? "");
         to.Flag(result.IsTransient);
+        to.Flag(result.IsUndecided);
     }
 
     public static VoterChangeResult ReadResult(ref ByteReader from)
     {
         var (voters, isDone, refusal) = (ReadNodes(ref from), from.Flag(), from.Reason());
-        var isUndecided = UndecidedVoterChange.IsReportedBy(refusal);
-        return new(voters, isDone, refusal is "" ? null : refusal, from.Flag(), isUndecided);
+        return new(voters, isDone, refusal is "" ? null : refusal, from.Flag(), from.Flag());
     }
 
     private static NodeSet ReadNodes(ref ByteReader from) =>

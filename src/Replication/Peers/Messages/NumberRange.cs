@@ -76,7 +76,7 @@ internal sealed class NumberRange(NodeId node, TimeProvider time, ILogger log)
         PeerReply.Rows m => Epoch(m.Epoch),
         PeerReply.Page m => Epoch(m.Epoch) ?? Revision(m.HighestRevision)
             ?? m.Keys.Select(row => ProblemOf(row.Entry)).FirstOrDefault(problem => problem is not null),
-        PeerReply.Written { Result: WriteResult.NotApplied { Fenced: { } m } } => Counter(m.Counter) ?? Epoch(m.Epoch),
+        PeerReply.Written { Result: Outcome.Fenced m } => Counter(m.Counter) ?? Epoch(m.Epoch),
         PeerReply.CopyPoint m => Epoch(m.Epoch) ?? Revision(m.Revision),
         _ => null,
     };

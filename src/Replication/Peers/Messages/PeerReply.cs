@@ -41,7 +41,7 @@ public abstract record PeerReply
 
     /// <summary>The result of a forwarded transaction step, such as taking or releasing a lock.</summary>
     /// <param name="Entry">The chosen entry; null if none is proven, and after a release.</param>
-    public sealed record Stepped(WriteResult Result, Entry? Entry) : PeerReply;
+    public sealed record Stepped(Outcome Result, Entry? Entry) : PeerReply;
 
     public sealed record Pong(PeerStatus Status) : PeerReply;
 
@@ -173,7 +173,7 @@ public abstract record PeerReply
     public sealed record VotersChanged(VoterChangeResult Result) : PeerReply;
 
     /// <summary>The result of a forwarded change.</summary>
-    public sealed record Written(WriteResult Result) : PeerReply;
+    public sealed record Written(Outcome Result) : PeerReply;
 
     /// <summary>The result of a forwarded read.</summary>
     public sealed record ReadDone(ReadResult Result) : PeerReply;

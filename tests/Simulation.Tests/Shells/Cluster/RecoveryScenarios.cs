@@ -24,7 +24,7 @@ internal static class RecoveryScenarios
         var listed = stage.Ask('A', host => host.Store.ListAsync(new("", null, 10), default).AsTask());
         if (listed.Keys.Count != 1) throw new Violation(key, $"the copy lists {listed.Keys.Count} keys");
         var put = stage.Ask('A', host => host.Store.ChangeAsync(other, stage.World.NewPut(), default).AsTask());
-        if (put is not WriteResult.Committed) throw new Violation(other, $"a put at the copy ends as {put}");
+        if (put is not Outcome.Committed) throw new Violation(other, $"a put at the copy ends as {put}");
         copy.Process!.Run(() => DivergedCopies.ReadAsOlderRelease(copy.Host!, key));
         ExpectUnharmed(stage, "BC");
     }

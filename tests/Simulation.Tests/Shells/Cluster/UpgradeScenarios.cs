@@ -149,7 +149,7 @@ internal static class UpgradeScenarios
                 throw new Violation(key, $"{name} reads {read} with an older disk");
         var change = Change.Delete(stage.World.NewId());
         if (stage.Ask(name, host => host.Store.ChangeAsync(key, change, default).AsTask())
-            is not WriteResult.NotApplied and var written)
+            is not Outcome.NotApplied and var written)
             throw new Violation(key, $"a write at {name} ends as {written}");
     }
 }

@@ -143,12 +143,12 @@ internal static class VoterChangeScenarios
     /// <summary>A removed node could not find out what became of a change, so none is open at its removal.</summary>
     private static void BusyNodesLeave(Stage stage)
     {
-        var ends = new List<(Key Key, WriteResult Result)>();
+        var ends = new List<(Key Key, Outcome Result)>();
         stage.Pass(1000);
         foreach (var name in "AABBCC") stage[name].Process!.Run(() => _ = WriteAsync(stage[name].Host!));
         stage.ChangeTo('A', "DEF");
         stage.Until("all clients are sent elsewhere", () => ends.Count == 6);
-        if (ends.Find(end => end.Result is not WriteResult.NotApplied) is (var doubtful, { } result))
+        if (ends.Find(end => end.Result is not Outcome.NotApplied) is (var doubtful, { } result))
             throw new Violation(doubtful, $"a write ends as {result}");
 
         async Task WriteAsync(ReplicaHost host)
@@ -157,7 +157,7 @@ internal static class VoterChangeScenarios
             {
                 var (key, id) = (Key.From($"{host.Cluster.Self}{value}"), stage.World.NewId());
                 var written = await host.Store.ChangeAsync(key, Change.Set(id, Attempt.ValueOf(value)), default);
-                if (written is WriteResult.Committed) continue;
+                if (written is Outcome.Committed) continue;
                 ends.Add((key, written));
                 return;
             }

@@ -95,7 +95,7 @@ internal sealed class HistoryRun
 
     private void Cover(HistoryJudge judge) => AtAnyNode(
         async host => await host.Store.Histories.EditPoliciesAsync(
-            table => table.With(new(judge.Key.Text, judge.Count)), default) is WriteResult.Committed,
+            table => table.With(new(judge.Key.Text, judge.Count)), default) is Outcome.Committed,
         patience: 8000,
         isDone =>
         {
@@ -147,7 +147,7 @@ internal sealed class HistoryRun
         var take = judge == _keys[2] ? delete : delete with { Kind = ChangeKind.GetAndDelete };
         var change = Dice.Pick(put, put, put, put, put with { Ttl = 600_000 }, put with { Ttl = 20 }, delete, take);
         judge.Sent(change);
-        if (await host.Store.ChangeAsync(judge.Key, change, default) is not WriteResult.Committed done) return false;
+        if (await host.Store.ChangeAsync(judge.Key, change, default) is not Outcome.Committed done) return false;
         judge.Acknowledged(done.Revision);
         return true;
     }
@@ -167,7 +167,7 @@ internal sealed class HistoryRun
         {
             Identity = new(put.Id, null, default),
         };
-        if (await host.Store.TransactAsync(plan, UnixTime.None, default) is not WriteResult.Committed) return false;
+        if (await host.Store.TransactAsync(plan, UnixTime.None, default) is not Outcome.Committed) return false;
         judge.Acknowledged(revision);
         return true;
     }

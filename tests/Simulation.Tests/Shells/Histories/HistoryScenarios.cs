@@ -42,7 +42,7 @@ internal static class HistoryScenarios
     {
         var policy = new HistoryPolicy(prefix, count, age is { } ms ? TimeSpan.FromMilliseconds(ms) : null);
         var result = s.Call(engine => engine.SetPolicyAsync(Admin, policy, default));
-        Expect(true, result is WriteResult.Committed, $"a policy ends as {result}");
+        Expect(true, result is Outcome.Committed, $"a policy ends as {result}");
     }
 
     public static KeyHistory HistoryOf(this TransactionScript s, Key key, ShellNode? node = null) =>
@@ -72,7 +72,7 @@ internal static class HistoryScenarios
     {
         var put = Change.Set(s.World.NewId(), Attempt.ValueOf(value));
         var result = s.Do(node, host => host.Operations.Keys.ChangeAsync(s.X, put, host.Cluster.Clock.Deadline));
-        Expect(true, result is WriteResult.Committed, $"a put ends as {result}");
+        Expect(true, result is Outcome.Committed, $"a put ends as {result}");
     }
 
     private static void UntilDisksKeep(this TransactionScript s, Key key, int revisions) => s.Until(

@@ -26,11 +26,11 @@ internal static class RestoreScenarios
     private static void Finish(TransactionScript s) =>
         ExpectCommitted(s.Call(engine => engine.EndRestoreAsync(Admin, Whole.Id, true, default)), "the end");
 
-    private static void ExpectCommitted(WriteResult result, string what) =>
-        Expect(true, result is WriteResult.Committed, $"{what} is {result}");
+    private static void ExpectCommitted(Outcome result, string what) =>
+        Expect(true, result is Outcome.Committed, $"{what} is {result}");
 
-    private static void ExpectBlocked(WriteResult result, string what) => Expect(
-        true, result is WriteResult.NotApplied(var why) && why == Whole.Describe(), $"{what} ends as {result}");
+    private static void ExpectBlocked(Outcome result, string what) => Expect(
+        true, result is Outcome.NotApplied(var why) && why == Whole.Describe(), $"{what} ends as {result}");
 
     /// <summary>C misses the beginning, B restarts, and a history policy is set meanwhile.</summary>
     private static void AnUnfinishedRestoreBlocksEveryNode(TransactionScript s)
@@ -49,7 +49,7 @@ internal static class RestoreScenarios
         Finish(s);
         foreach (var node in s.World.Nodes) ExpectCommitted(PutAt(node), $"a put at {node.Id} after the restore");
 
-        WriteResult PutAt(ShellNode node)
+        Outcome PutAt(ShellNode node)
         {
             var put = Change.Set(s.World.NewId(), Attempt.ValueOf(1));
             return s.Do(node, host => host.Operations.Keys.ChangeAsync(s.X, put, host.Cluster.Clock.Deadline));
@@ -66,7 +66,7 @@ internal static class RestoreScenarios
     {
         Begin(s);
         Finish(s);
-        Expect(Floor + 1, (Push(s) as WriteResult.Committed)?.Number, "the first position");
+        Expect(Floor + 1, (Push(s) as Outcome.Committed)?.Number, "the first position");
     }
 
     private static void OnlyAFinishedRestoreAdmitsItsClients(TransactionScript s)
@@ -83,6 +83,6 @@ internal static class RestoreScenarios
                 .CheckDataIdAsync(Saved, application: null));
     }
 
-    private static WriteResult Push(TransactionScript s) => s.Call<WriteResult>(engine =>
+    private static Outcome Push(TransactionScript s) => s.Call<Outcome>(engine =>
         new(engine.Sequences.PushAsync(Admin, Key.From("q/"), Change.Set(default, Attempt.ValueOf(1)))));
 }

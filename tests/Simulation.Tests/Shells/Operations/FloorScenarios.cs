@@ -85,7 +85,7 @@ internal static class FloorScenarios
         s.Until("A is back", () => s.A.Host!.IsReady);
         var put = Change.Set(s.World.NewId(), Attempt.ValueOf(1));
         var result = s.Do(s.A, host => host.Store.ChangeAsync(key, put, default).AsTask());
-        Expect(true, result is WriteResult.Committed { Revision: > Floor }, $"A's first put ends as {result}");
+        Expect(true, result is Outcome.Committed { Revision: > Floor }, $"A's first put ends as {result}");
     }
 
     private static void ARaisedFloorLiftsItsPrefix(TransactionScript s)
@@ -133,7 +133,7 @@ internal static class FloorScenarios
     private static void ARaisedFloorKeepsIds(TransactionScript s)
     {
         var put = Change.Set(s.World.NewId(), Attempt.ValueOf(1));
-        WriteResult Send() => s.Do(s.A, host => host.Store.ChangeAsync(s.X, put, default).AsTask());
+        Outcome Send() => s.Do(s.A, host => host.Store.ChangeAsync(s.X, put, default).AsTask());
         var first = Send();
         s.Put(s.X, null);
         Raise(s);

@@ -50,8 +50,8 @@ internal sealed class ShellClient(ShellWorld world, int number)
         if (attempts > 1 && world.Dice.Chance(world.Plan.Impostor)) Again(key, Impostor(change));
         _ask.Change(Anyone(), key, change, result =>
         {
-            if (result is WriteResult.Committed committed) _seen[key] = committed.Revision;
-            if (result is not WriteResult.Unknown { IsForgotten: false } || attempts == 1
+            if (result is Outcome.Committed committed) _seen[key] = committed.Revision;
+            if (result is not Outcome.Unknown { IsForgotten: false } || attempts == 1
                 || !world.Dice.Chance(world.Plan.Retry))
             {
                 Start();

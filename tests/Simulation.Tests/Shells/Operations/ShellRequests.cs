@@ -15,14 +15,14 @@ internal sealed class ShellRequests(ShellWorld world)
     public long Received { get; private set; }
 
     /// <param name="then">True: the client knows how it ended.</param>
-    public void Change(ShellNode node, Key key, Change change, Action<WriteResult> then)
+    public void Change(ShellNode node, Key key, Change change, Action<Outcome> then)
     {
         var received = 0L;
         var attempt = world.History.Begin(key, change);
         world.Witness.Asked(change);
         var isRouted = IsRouted(key);
-        var call = new ShellCall<WriteResult>(
-            world, attempt, result => End(result, received), () => End(new WriteResult.Unknown("No answer."), 0));
+        var call = new ShellCall<Outcome>(
+            world, attempt, result => End(result, received), () => End(new Outcome.Unknown("No answer."), 0));
         call.Send(node, Patience(), isRouted ? null : Limit, host =>
         {
             received = host.Cluster.StoreTime.Median.Earliest;
@@ -32,31 +32,31 @@ internal sealed class ShellRequests(ShellWorld world)
                     host.Cluster.Clock.Deadline);
         });
 
-        void End(WriteResult result, long at)
+        void End(Outcome result, long at)
         {
             Received = at;
             // Another request has used the id before: this one did nothing.
-            var told = result is WriteResult.IdempotencyMismatch && world.IsShared(change.Id)
-                ? new WriteResult.NotApplied("Another request.")
+            var told = result is Outcome.IdempotencyMismatch && world.IsShared(change.Id)
+                ? new Outcome.NotApplied("Another request.")
                 : result;
             world.History.End(attempt, told);
-            if (told is not (WriteResult.Committed or WriteResult.Unknown)) world.Witness.Refused(key, change, told);
+            if (told is not (Outcome.Committed or Outcome.Unknown)) world.Witness.Refused(key, change, told);
             then(told);
         }
     }
 
     /// <param name="floor">Every revision after the clear is above it; 0: not raised.</param>
-    public void Clear(ShellNode node, long floor, Action<WriteResult> then)
+    public void Clear(ShellNode node, long floor, Action<Outcome> then)
     {
         var attempt = world.History.BeginClear();
-        var call = new ShellCall<WriteResult>(
-            world, attempt, End, () => End(new WriteResult.Unknown("No answer.")));
+        var call = new ShellCall<Outcome>(
+            world, attempt, End, () => End(new Outcome.Unknown("No answer.")));
         call.Send(node, Patience(), Limit, host => host.Store.ClearAsync(floor, CancellationToken.None).AsTask());
 
-        void End(WriteResult result)
+        void End(Outcome result)
         {
             world.History.End(attempt, result);
-            if (result is WriteResult.Committed cleared) world.Witness.Cleared(cleared.Revision, floor);
+            if (result is Outcome.Committed cleared) world.Witness.Cleared(cleared.Revision, floor);
             then(result);
         }
     }

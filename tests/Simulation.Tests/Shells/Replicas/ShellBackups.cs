@@ -145,7 +145,7 @@ internal sealed class ShellBackups(ShellWorld world)
     private string? ProblemOf(Backup backup, Key key, List<Attempt> answered)
     {
         var own = answered.Where(attempt => attempt.Key == key).ToList();
-        var shown = own.Where(attempt => attempt.Outcome is Outcome.Committed or Outcome.Found).ToList();
+        var shown = own.Where(attempt => attempt.Ending is Ending.Committed or Ending.Found).ToList();
         var latest = shown.Max(attempt => (long?)attempt.Revision) ?? 0;
         if (shown.Find(attempt => attempt.Returned < backup.Began && attempt.Revision > backup.Floor) is { } above)
             return $"has the floor {backup.Floor}, below the revision {above.Revision}";
@@ -160,10 +160,10 @@ internal sealed class ShellBackups(ShellWorld world)
         if (!Values(key, saved.Revision).Exists(value => value.ExpiresAt == saved.ExpiresAt))
             return $"has revision {saved.Revision} with another expiry";
         if (saved.Revision < latest) return $"has revision {saved.Revision} instead of {latest}";
-        if (answered.Exists(a => a is { Key: null, Outcome: Outcome.Committed } && a.Revision > entry.Epoch))
+        if (answered.Exists(a => a is { Key: null, Ending: Ending.Committed } && a.Revision > entry.Epoch))
             return $"has revision {saved.Revision}, which was cleared";
         var known = shown.Where(attempt => attempt.Revision == saved.Revision).Min(attempt => (long?)attempt.Returned);
-        return own.Exists(read => read.Outcome == Outcome.Absent && read.Invoked > known)
+        return own.Exists(read => read.Ending == Ending.Absent && read.Invoked > known)
             ? $"has revision {saved.Revision}, which a reader had seen deleted"
             : null;
     }
@@ -171,7 +171,7 @@ internal sealed class ShellBackups(ShellWorld world)
     /// <summary>Whether a client has asked for anything that could remove the last acknowledged put.</summary>
     private bool MayBeAbsent(Backup backup, Key key, List<Attempt> answered)
     {
-        if (answered.FindLast(a => a is { Kind: OperationKind.Put, Outcome: Outcome.Committed }) is not { } put)
+        if (answered.FindLast(a => a is { Kind: OperationKind.Put, Ending: Ending.Committed }) is not { } put)
             return true;
         var firstSent = world.History.Attempts.First(a => a.Change?.Id == put.Change!.Id).Invoked;
         return world.History.Attempts.Any(a =>

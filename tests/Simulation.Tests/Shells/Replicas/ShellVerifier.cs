@@ -60,7 +60,7 @@ internal sealed class ShellVerifier(ShellWorld world)
         _ask.Change(world.Dice.Pick([.. world.Nodes]), Target, world.NewPut(), result =>
         {
             (_isWriting, _lastWrite) = (false, world.Loop.Now);
-            if (result is WriteResult.Committed) _written++;
+            if (result is Outcome.Committed) _written++;
         });
     }
 

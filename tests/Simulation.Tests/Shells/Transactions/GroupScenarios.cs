@@ -47,7 +47,7 @@ internal static class GroupScenarios
 
     /// <summary>Runs transactions that arrive at A while another transaction holds X.</summary>
     /// <returns>Their results; null for an exception.</returns>
-    private static WriteResult?[] Together(this TransactionScript s, params TransactionPlan[] plans)
+    private static Outcome?[] Together(this TransactionScript s, params TransactionPlan[] plans)
     {
         s.Do(s.A, host => host.Cluster.ReadRetryLogAsync(host.Cluster.Clock.Deadline));
         var ends = plans.Prepend(s.Writes(_ => null)).Select(plan => s.Begin(s.A, async host =>
@@ -71,7 +71,7 @@ internal static class GroupScenarios
         Expect("40", s.Get(s.X), "the sum");
         var repeats = s.Together([.. plans.Select(plan => plan with { Identity = plan.Identity with { Age = 900 } })]);
         foreach (var (i, repeat) in repeats.Index())
-            Expect(new(BitConverter.GetBytes(before + i + 1), Value.Binary), (repeat as WriteResult.Committed)?.Value,
+            Expect(new(BitConverter.GetBytes(before + i + 1), Value.Binary), (repeat as Outcome.Committed)?.Value,
                 $"the receipt of member {i}");
         Expect(4, s.World.Witness.Accepted(s.X).DistinctBy(entry => entry.Revision).Count(), "a put and three groups");
     }

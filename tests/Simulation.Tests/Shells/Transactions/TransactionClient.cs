@@ -24,7 +24,7 @@ internal sealed class TransactionClient(ShellWorld world, int number)
         {
             var isOver = false;
             Transact(new(world.Keys, new HashSet<int>()), [], null, result =>
-                (isOver, isRead) = (true, result is WriteResult.Committed));
+                (isOver, isRead) = (true, result is Outcome.Committed));
             world.Loop.Run(30_000, () => isOver);
             if (isRead) return true;
         }
@@ -53,14 +53,14 @@ internal sealed class TransactionClient(ShellWorld world, int number)
         var identity = new Change(id.Value, null, default) { Fingerprint = 7, Age = world.Now - since };
         Transact(shape, sent, identity, result =>
         {
-            if (result is WriteResult.Unknown { IsForgotten: false } && sent.Count < 3
+            if (result is Outcome.Unknown { IsForgotten: false } && sent.Count < 3
                 && world.Dice.Chance(world.Plan.Retry))
                 world.Loop.After(2 * new ShellRequests(world).Limit, () => Try(shape, sent, since, id));
             else Start();
         });
     }
 
-    private void Transact(Shape shape, List<Transcribed> sent, Change? identity, Action<WriteResult> then)
+    private void Transact(Shape shape, List<Transcribed> sent, Change? identity, Action<Outcome> then)
     {
         var (request, receipt, states) = (History.Begin(), (byte)sent.Count, (IReadOnlyList<KeyState>)[]);
         sent.Add(request);
@@ -76,12 +76,12 @@ internal sealed class TransactionClient(ShellWorld world, int number)
             Identity = identity ?? new(world.NewId(), null, default),
         };
 
-        void Ended(WriteResult result)
+        void Ended(Outcome result)
         {
-            if (result is not WriteResult.Committed { Value: null })
+            if (result is not Outcome.Committed { Value: null })
             {
-                if (result is not WriteResult.Unknown) History.Drop(request);
-                if (result is WriteResult.Committed { Value: { } first }) History.End(sent[first.Bytes.Span[0]]);
+                if (result is not Outcome.Unknown) History.Drop(request);
+                if (result is Outcome.Committed { Value: { } first }) History.End(sent[first.Bytes.Span[0]]);
                 return;
             }
             History.End(request);
@@ -151,8 +151,8 @@ internal sealed class TransactionClient(ShellWorld world, int number)
         var change = new Change(world.NewId(), value, condition) { Ttl = ttl };
         Ask(host => host.Store.ChangeAsync(key, change, CancellationToken.None).AsTask(), result =>
         {
-            if (result is WriteResult.Committed done) History.Saw(key, done.Revision, _seen[key] = TextOf(value));
-            if (result is WriteResult.ConditionFailed)
+            if (result is Outcome.Committed done) History.Saw(key, done.Revision, _seen[key] = TextOf(value));
+            if (result is Outcome.ConditionFailed)
             {
                 request.Reads.Clear();
                 request.Writes.Clear();
@@ -211,14 +211,14 @@ internal sealed class TransactionClient(ShellWorld world, int number)
         }, Start);
     }
 
-    private void End(Transcribed request, WriteResult result)
+    private void End(Transcribed request, Outcome result)
     {
-        if (result is WriteResult.Committed or WriteResult.ConditionFailed) History.End(request);
-        else if (result is not WriteResult.Unknown) History.Drop(request);
+        if (result is Outcome.Committed or Outcome.ConditionFailed) History.End(request);
+        else if (result is not Outcome.Unknown) History.Drop(request);
     }
 
-    private void Ask(Func<ReplicaHost, Task<WriteResult>> ask, Action<WriteResult> note, Action<WriteResult> then) =>
-        Send(ask, note + then, () => then(new WriteResult.Unknown("No answer.")));
+    private void Ask(Func<ReplicaHost, Task<Outcome>> ask, Action<Outcome> note, Action<Outcome> then) =>
+        Send(ask, note + then, () => then(new Outcome.Unknown("No answer.")));
 
     private void Send<T>(Func<ReplicaHost, Task<T>> ask, Action<T> answered, Action lost)
         where T : class =>

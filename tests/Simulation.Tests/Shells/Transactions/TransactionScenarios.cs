@@ -48,7 +48,7 @@ internal static class TransactionScenarios
         };
     }
 
-    private static WriteResult Write(TransactionScript s, ShellNode node, int value, Change? identity = null) =>
+    private static Outcome Write(TransactionScript s, ShellNode node, int value, Change? identity = null) =>
         s.Transact(node, _ => Task.FromResult(new[] { value, value }), 2, identity)();
 
     private static void ComparedKeysAreLocked(TransactionScript s)
@@ -175,7 +175,7 @@ internal static class TransactionScenarios
         var put = s.BeginPut(s.X, 2);
         s.Pass(Suspicion / 2);
         Expect(true, s.Commit(attempt, s.X, write), "the commit of a young attempt");
-        Expect(write.Change.Revision + 1, (put() as WriteResult.Committed)?.Revision, "the revision of the put");
+        Expect(write.Change.Revision + 1, (put() as Outcome.Committed)?.Revision, "the revision of the put");
         var stalled = s.Open();
         write = s.WriteOf(s.Lock(stalled, s.X), 3);
         var since = s.World.Now;
@@ -218,7 +218,7 @@ internal static class TransactionScenarios
         s.Pass(10);
         s.Release(holder, s.X, null);
         s.Open();
-        Expect(true, waiting().Result is WriteResult.ConditionFailed, "it is to ask again");
+        Expect(true, waiting().Result is Outcome.ConditionFailed, "it is to ask again");
 
         LockStep TakeFor(SlotExecution attempt) => new LockStep.Take(new(attempt, s.World.LatestClock));
     }
@@ -347,13 +347,13 @@ internal static class TransactionScenarios
         s.Put(s.Y, 1);
         Expect(TransactionRules.Done, Outdated([2, 2], identity), "a wrong guess");
         Expect("2", s.Get(s.X), "what it wrote");
-        Expect(true, Outdated([], identity) is WriteResult.Committed { Value: not null }, "a repeat is recognized");
+        Expect(true, Outdated([], identity) is Outcome.Committed { Value: not null }, "a repeat is recognized");
         s.Pass(50);
         var before = s.A.Disk.Content.Read(s.X)!.Accepted;
         Expect(TransactionRules.Done, Outdated([], null), "a right guess");
         Expect(before, s.A.Disk.Content.Read(s.X)!.Accepted, "the last accept");
 
-        WriteResult Outdated(int[] writes, Change? id) => s.Transact(s.A, _ => Task.FromResult(writes), 2, id, true)();
+        Outcome Outdated(int[] writes, Change? id) => s.Transact(s.A, _ => Task.FromResult(writes), 2, id, true)();
     }
 
     /// <summary>Between two gets that find no value, the key may have had one.</summary>
@@ -380,12 +380,12 @@ internal static class TransactionScenarios
             Value = Attempt.ValueOf(9),
         };
         s.Commit(attempt, s.X, new(Attempt.ValueOf(1), 0, change));
-        Expect(change.Value, (Write(s, s.A, 2, first) as WriteResult.Committed)?.Value, "the receipt");
-        Expect<WriteResult>(new WriteResult.IdempotencyMismatch(), Write(s, s.A, 2, first with { Fingerprint = 8 }),
+        Expect(change.Value, (Write(s, s.A, 2, first) as Outcome.Committed)?.Value, "the receipt");
+        Expect<Outcome>(new Outcome.IdempotencyMismatch(), Write(s, s.A, 2, first with { Fingerprint = 8 }),
             "another");
         for (var i = 0; i < Limits.AppliedChanges; i++) s.Put(s.X, 10 + i);
         var late = Write(s, s.B, 2, first with { Age = 500 });
-        Expect(change.Value, (late as WriteResult.Committed)?.Value, "the receipt of a late repeat");
+        Expect(change.Value, (late as Outcome.Committed)?.Value, "the receipt of a late repeat");
     }
 
     /// <summary>As after a lost accept below a higher floor: only the identity is chosen.</summary>
@@ -394,7 +394,7 @@ internal static class TransactionScenarios
         private int _calls;
 
         public async Task<Proposed> ProposeAsync(Key key, KeyCommand? command, Deadline deadline) => _calls++ == 0
-            ? new(new WriteResult.Unknown("It was lost."), (await real.ProposeAsync(key, null, deadline)).Entry)
+            ? new(new Outcome.Unknown("It was lost."), (await real.ProposeAsync(key, null, deadline)).Entry)
             : await real.ProposeAsync(key, command, deadline);
     }
 }

@@ -109,12 +109,12 @@ internal sealed class TransactionScript
             Do(node, host => host.Replica.HandleCopyAsync(request, host.Cluster.Terms.ConfigurationEpoch));
     }
 
-    public Func<WriteResult> BeginPut(Key key, int? value, long ttl = 0) => Begin(A, host => host.Store.ChangeAsync(
+    public Func<Outcome> BeginPut(Key key, int? value, long ttl = 0) => Begin(A, host => host.Store.ChangeAsync(
         key, new(World.NewId(), value is { } number ? Attempt.ValueOf(number) : null, default) { Ttl = ttl },
         CancellationToken.None).AsTask());
 
     /// <returns>Its revision.</returns>
-    public long Put(Key key, int? value, long ttl = 0) => BeginPut(key, value, ttl)() is WriteResult.Committed done
+    public long Put(Key key, int? value, long ttl = 0) => BeginPut(key, value, ttl)() is Outcome.Committed done
         ? done.Revision
         : throw new Violation(key, "a put is not served");
 
@@ -131,7 +131,7 @@ internal sealed class TransactionScript
     /// <summary>A transaction on X and Y.</summary>
     /// <param name="decide">Gets their values, and returns those to write, X first.</param>
     /// <param name="mayWrite">How many of the keys, X first, it declares.</param>
-    public Func<WriteResult> Transact(
+    public Func<Outcome> Transact(
         ShellNode node, Func<string, Task<int[]>> decide, int mayWrite = 2, Change? identity = null,
         bool isOutdated = false) =>
         Begin(node, host => host.Store.TransactAsync(
@@ -166,7 +166,7 @@ internal sealed class TransactionScript
     /// <returns>Whether the commit was chosen.</returns>
     public bool Commit(SlotExecution attempt, Dictionary<Key, LockedWrite> record) =>
         Propose(attempt, LockResolver.Decision(B.Host!.Cluster, attempt, LockCodec.WriteRecord(record)!))
-            .Result is WriteResult.Committed;
+            .Result is Outcome.Committed;
 
     public bool Commit(SlotExecution attempt, Key key, LockedWrite write) => Commit(attempt, new() { [key] = write });
 

@@ -15,7 +15,7 @@ internal sealed class CommandRun(RedisCall[] calls, ScriptLimits limits)
     /// </summary>
     private const int FewKeys = 4;
 
-    private static readonly WriteResult Done = new WriteResult.Committed(0, false);
+    private static readonly Outcome Done = new Outcome.Committed(0, false);
 
     private readonly RedisNode _node = calls[0].Node;
     private readonly Caller _caller = calls[0].Caller;
@@ -43,8 +43,8 @@ internal sealed class CommandRun(RedisCall[] calls, ScriptLimits limits)
         {
             var waits = run._written.Count is > 0 and <= FewKeys;
             var ended = await run.CommitAsync(waits ? Sharing.Usual : Sharing.Optional);
-            if (ended.Value is not WriteResult.Unknown(var reason))
-                return ended.Value is WriteResult.Committed ? run.Replies : null;
+            if (ended.Value is not Outcome.Unknown(var reason))
+                return ended.Value is Outcome.Committed ? run.Replies : null;
             unknown = CommandException.MayHaveChanged(reason).Reply;
         }
         catch (Exception e)
@@ -60,15 +60,15 @@ internal sealed class CommandRun(RedisCall[] calls, ScriptLimits limits)
 
     /// <summary>Runs and commits the commands, then sends the messages that they published.</summary>
     /// <returns>The outcome. <see cref="Replies"/> are valid only if it is Committed.</returns>
-    public async ValueTask<Result<WriteResult>> CommitAsync(Sharing sharing)
+    public async ValueTask<Result<Outcome>> CommitAsync(Sharing sharing)
     {
         var ended = await StoreAsync(sharing);
-        if (ended.Value is WriteResult.Committed && _scope!.Publications is [_, ..] messages)
+        if (ended.Value is Outcome.Committed && _scope!.Publications is [_, ..] messages)
             await Task.WhenAll([.. messages.Select(one => _node.Channels.PublishAsync(one.Channel, one.Message))]);
         return ended;
     }
 
-    private async ValueTask<Result<WriteResult>> StoreAsync(Sharing sharing)
+    private async ValueTask<Result<Outcome>> StoreAsync(Sharing sharing)
     {
         var engine = _node.Engine;
         if (_keys.Length == 0) return Apply([], []);
@@ -86,7 +86,7 @@ internal sealed class CommandRun(RedisCall[] calls, ScriptLimits limits)
         }, sharing, limitsItsAnswer);
     }
 
-    private WriteResult Apply(IReadOnlyList<KeyDraft> drafts, IReadOnlyList<KeyVersion> versions)
+    private Outcome Apply(IReadOnlyList<KeyDraft> drafts, IReadOnlyList<KeyVersion> versions)
     {
         (_scope, Postponed) = (new(_keys.Zip(drafts).ToDictionary(), limits, _node.Time), null);
         _scope.Versions = _keys.Zip(versions);

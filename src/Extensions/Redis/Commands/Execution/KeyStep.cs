@@ -14,8 +14,8 @@ namespace OrleansKv.Redis.Commands;
 /// instead.
 /// </param>
 internal readonly record struct KeyStep(
-    Func<KeyDraft, RespReply> OnDraft, Change? Shortcut = null, Func<WriteResult, RespReply>? Reply = null)
+    Func<KeyDraft, RespReply> OnDraft, Change? Shortcut = null, Func<Outcome, RespReply>? Reply = null)
 {
     /// <summary>A <see cref="Reply"/> function that answers 1 if the change committed, and otherwise 0.</summary>
-    public static RespReply IsCommitted(WriteResult result) => result is WriteResult.Committed;
+    public static RespReply IsCommitted(Outcome result) => result is Outcome.Committed;
 }

@@ -29,14 +29,14 @@ internal static class StepRunner
     {
         var run = new CommandRun([call], limits);
         var ended = await run.CommitAsync(limits == ScriptLimits.Full ? Sharing.Alone : Sharing.Usual);
-        var tooLarge = (ended.Refusal as Refusal.TooManyKeys)?.Message ?? (ended.Value as WriteResult.TooLong)?.Reason;
+        var tooLarge = (ended.Refusal as Refusal.TooManyKeys)?.Message ?? (ended.Value as Outcome.TooLong)?.Reason;
         if (tooLarge is not null)
             throw call.Queued is null
                 ? BeyondLimits(call.Command.Name.ToUpperInvariant(), $"{tooLarge} Send fewer keys in one command.")
                 : TransactionState.TooLarge(tooLarge);
         // Full disks have no room for transaction locks, but they do accept the delete of one key.
-        if (ended.Value is WriteResult.InsufficientStorage && call.Command.OnlyDeletes)
-            ended = new WriteResult.InsufficientStorage(
+        if (ended.Value is Outcome.InsufficientStorage && call.Command.OnlyDeletes)
+            ended = new Outcome.InsufficientStorage(
                 "The disks are too full to delete several keys atomically: delete one key per command.");
         Checked(ended);
         return run.Postponed ?? run.Replies[0];
@@ -52,7 +52,7 @@ internal static class StepRunner
             Checked(await call.Node.Engine.GetAsync(call.Caller, key, Consistency.Settled, CancellationToken.None));
         if (step.Shortcut is { } change
             && Checked(await call.Node.Engine.ChangeAsync(call.Caller, key, change, CancellationToken.None))
-                is (WriteResult.Committed or WriteResult.ConditionFailed) and var decided)
+                is (Outcome.Committed or Outcome.ConditionFailed) and var decided)
             return step.Reply!(decided);
         var reply = RespReply.Null; // of the last attempt; it is true only once that is committed
         Checked(await call.Node.Editor.EditAsync(call.Caller, key, draft =>

@@ -39,7 +39,7 @@ internal static class AssignCommands
         return step with
         {
             Shortcut = options.Expiry.On(Change.Set(call.Node.Engine.Ids.Next(), value, condition)),
-            Reply = result => replyOf(result is WriteResult.Committed),
+            Reply = result => replyOf(result is Outcome.Committed),
         };
     }
 

@@ -61,7 +61,7 @@ internal static class StringCommands
         new(key => call.Hold(RespReply.Bulk(key.Kind == ValueKind.String ? key.String : null), "ask for fewer keys"));
 
     private static RespReply Append(RedisCall call, KeyDraft key) =>
-        key.Append(new(call[2], Value.Binary)) is WriteResult.Committed { Number: { } length }
+        key.Append(new(call[2], Value.Binary)) is Outcome.Committed { Number: { } length }
             ? length
             : throw CommandException.TooLarge(call.Node.Limits.MaxValueBytes);
 
@@ -99,10 +99,10 @@ internal static class StringCommands
     private static KeyStep Increment(RedisCall call, long by) =>
         new(key => SumOf(key.Increment(by)), Change.Increment(call.Node.Engine.Ids.Next(), by), SumOf);
 
-    private static RespReply SumOf(WriteResult result) => result switch
+    private static RespReply SumOf(Outcome result) => result switch
     {
-        WriteResult.Committed { Number: { } sum } => sum,
-        WriteResult.Overflow => throw CommandException.Overflow,
+        Outcome.Committed { Number: { } sum } => sum,
+        Outcome.Overflow => throw CommandException.Overflow,
         _ => throw CommandException.NotAnInteger,
     };
 }

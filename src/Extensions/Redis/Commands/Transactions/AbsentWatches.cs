@@ -20,7 +20,7 @@ internal static class AbsentWatches
         var watchers = WatchersOf(flush);
         var before = await VersionsAsync(engine, caller, watchers.SelectMany(watcher => watcher.Absent));
         var cleared = await engine.ClearAsync(caller, 0, CancellationToken.None);
-        if (cleared.Value is WriteResult.Unknown(var reason))
+        if (cleared.Value is Outcome.Unknown(var reason))
             throw CommandException.Unknown(reason + OutcomeTable.ClearAdvice);
         CommandException.Checked(cleared);
         foreach (var watcher in watchers)
