@@ -47,7 +47,8 @@ internal sealed class Router(Routes routes, AllowedHosts hosts, Gate gate, Store
 
     private async ValueTask<Parsed<ApiRequest>> AdmitAsync(HttpContext context)
     {
-        var (arrived, target) = (engine.Time.GetTimestamp(), TargetOf(context));
+        var arrival = Arrival.Now(engine.Time);
+        var target = TargetOf(context);
         if (target.Problem is { } noTarget) return ProblemOfOrigin(context.Request) ?? noTarget;
         var (application, path, query) = target.Value;
         var route = routes.Find(context.Request.Method, path, query, application is not null);
@@ -69,13 +70,14 @@ internal sealed class Router(Routes routes, AllowedHosts hosts, Gate gate, Store
         {
             Application = application,
             Address = client.Address,
+            Arrival = arrival,
             Reservation = room.Value,
         };
         // Any other method gets a 405 and changes nothing, such as the OPTIONS of a balancer's health check.
         if (route.Role == Role.Admin && MayChange(context.Request) && route.Takes(context.Request.Method))
             caller = Audited(caller, context, route);
         if (room.Problem is { } noRoom) return noRoom;
-        return new ApiRequest(context, route, path, query, caller) { Arrived = arrived };
+        return new ApiRequest(context, route, path, query, caller);
     }
 
     /// <summary>Tells a new client the id of the data, or checks the id that a client sends (rule R177).</summary>

@@ -1,7 +1,7 @@
 namespace OrleansKv.Consensus;
 
 /// <summary>One attempt at a client's change or transaction, with what the proposing node knows about it.</summary>
-public sealed record ChangeAttempt(Change Change) : WriteCommand(new(Change.SentBy), HistoryCut.None)
+public sealed record ChangeAttempt(Change Change) : WriteCommand(UnixTime.None, HistoryCut.None)
 {
     /// <summary>
     /// Limits the ballots under which this attempt may be applied; null: no limit. It comes from the
@@ -16,7 +16,7 @@ public sealed record ChangeAttempt(Change Change) : WriteCommand(new(Change.Sent
     internal bool BypassesOwner { get; init; }
 
     /// <summary>The time against which the current value's expiry is checked (rule R19). None: not checked.</summary>
-    internal UnixTime ProposedAt { get; init; } = new(Change.AsOf);
+    internal UnixTime ProposedAt { get; init; }
 
     /// <summary>The version of the retry log in which the change was looked up (rule R105); null if none.</summary>
     internal LogVersion? Log { get; init; }

@@ -50,7 +50,7 @@ public static class ChangeRules
             return Update.Refuse(new Outcome.WrongType(
                 "JSON cannot be appended: send it with a type such as text/plain; nothing was changed."));
         var length = start.Length + end.Bytes.Length;
-        var limit = change.MaxLength is > 0 and < Limits.ValueBytes ? change.MaxLength : Limits.ValueBytes;
+        var limit = change.Options.MaxLength is > 0 and < Limits.ValueBytes and var most ? most : Limits.ValueBytes;
         if (length > limit)
             return Update.Refuse(new Outcome.TooLong(
                 $"The value would have {length} bytes, and may have at most {limit}; nothing was changed."));

@@ -57,8 +57,11 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
     private readonly Caller _caller = new(Checked, FrontEndRules.Default)
     {
         Application = pushes[0].Caller.Application,
-        Deadline = pushes.Select(push => push.Caller.Deadline).Where(at => !at.IsNone).DefaultIfEmpty()
-            .MinBy(at => at.Milliseconds),
+        Arrival = pushes[0].Caller.Arrival with
+        {
+            Deadline = pushes.Select(push => push.Caller.Arrival.Deadline).Where(at => !at.IsNone).DefaultIfEmpty()
+                .MinBy(at => at.Milliseconds),
+        },
     };
 
     /// <summary>The highest position among the existing keys; null: they have not been listed.</summary>
@@ -90,7 +93,7 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
         var plan = new TransactionPlan([_head], OnlyHead, (states, now) => new(Decide(states, now)))
         {
             MoreKeys = states => LastOf(states[0]) is { } last ? KeysAfter(last) : [],
-            Requests = [.. pushes.Where(push => push.HasId).Select(push => push.Aged)],
+            Requests = [.. pushes.Where(push => push.HasId).Select(push => (push.Put, push.Caller.Arrival))],
         };
         for (var tries = 0; tries < MaxTries; tries++)
         {
@@ -169,7 +172,8 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
     private Outcome? Earlier(Push push, KeyState key)
     {
         if (key.Receipt is not { Bytes: { Length: sizeof(long) + sizeof(uint) } receipt })
-            return push.Aged.RepeatAge >= engine.Grace || key.MayHaveLost.Contains(push.Put.Id)
+            return push.Caller.Arrival.AgeOf(push.Put, engine.Time) >= engine.Grace
+                || key.MayHaveLost.Contains(push.Put.Id)
                 ? Outcome.Forgotten
                 : null;
         var fingerprint = BinaryPrimitives.ReadUInt32BigEndian(receipt.Span[sizeof(long)..]);

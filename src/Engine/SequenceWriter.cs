@@ -76,7 +76,7 @@ public sealed class SequenceWriter(StoreEngine engine)
 internal sealed class Push(Caller caller, Change put, TimeProvider time)
     : TaskCompletionSource<Result<Outcome>>(TaskCreationOptions.RunContinuationsAsynchronously), IWaiter
 {
-    /// <summary>The timestamp of the push's arrival.</summary>
+    /// <summary>When the push was queued, as a timestamp.</summary>
     public long Since { get; } = time.GetTimestamp();
 
     public Caller Caller => caller;
@@ -87,9 +87,6 @@ internal sealed class Push(Caller caller, Change put, TimeProvider time)
     public Refusal? RefusalIfNew { get; init; }
 
     public bool HasId => put.Id != default;
-
-    /// <summary>The write, with the time spent in the queue added to its age if it is a retry.</summary>
-    public Change Aged => put.After(Waited);
 
     public TimeSpan Waited => time.GetElapsedTime(Since);
 }

@@ -116,7 +116,6 @@ public sealed class StoreEngine(
             await plan.Decide([], new(time.GetUtcNow().ToUnixTimeMilliseconds()));
             return new Outcome.Committed(0, false);
         }
-        var arrived = time.GetTimestamp();
         using var turn =
             plan.Keys.Count > Limits.SmallTransactionKeys ? Admission.EnterLarge(plan.MayWrite.Count > 0) : null;
         if (turn is not null)
@@ -130,7 +129,6 @@ public sealed class StoreEngine(
         var needsRoom = caller.Rules.WaitsForRoom && plan.MayWrite.Count > 0;
         using var place = needsRoom ? await Admission.PlaceAsync(0, caller.Client) : null;
         if (needsRoom && place is null) return Overloaded;
-        if (turn is not null || needsRoom) plan = plan.After(time.GetElapsedTime(arrived));
         var stored = plan with
         {
             Keys = caller.Application is null ? plan.Keys : [.. plan.Keys.Select(key => Stored(caller, key))],
@@ -140,7 +138,7 @@ public sealed class StoreEngine(
         };
         for (var i = 0; i < stored.Keys.Count; i++) Sampler.Record(stored.Keys[i], plan.MayWrite.Contains(i));
         var started = time.GetTimestamp();
-        var result = await store.TransactAsync(stored, caller.Deadline, UntilEnd(caller, cancellation));
+        var result = await store.TransactAsync(stored, caller.Arrival, UntilEnd(caller, cancellation));
         // A large transaction is slow on an idle node too, so its time says nothing about the load.
         if (turn is null && (place ?? caller.Reservation?.Place) is not null) Admission.Measured(started, 0);
         return result is Outcome.NotApplied { Cause: Cause.Overloaded } ? Overloaded : result;
@@ -355,15 +353,14 @@ public sealed class StoreEngine(
     private async ValueTask<Result<Outcome>> ApplyAsync(
         Caller caller, Key key, Change change, CancellationToken cancellation)
     {
-        var (bytes, arrived) = (change.Value?.Bytes.Length ?? 0, time.GetTimestamp());
+        var bytes = change.Value?.Bytes.Length ?? 0;
         using var place = caller.Rules.WaitsForRoom ? await Admission.PlaceAsync(bytes, caller.Client) : null;
         if (caller.Rules.WaitsForRoom && place is null) return Overloaded;
         var started = time.GetTimestamp();
-        if (place is not null) change = change.After(time.GetElapsedTime(arrived, started));
         try
         {
             var stored = Sampled(caller, key, isWrite: true);
-            return await store.ChangeAsync(stored, change, caller.Deadline, UntilEnd(caller, cancellation));
+            return await store.ChangeAsync(stored, change, caller.Arrival, UntilEnd(caller, cancellation));
         }
         finally
         {

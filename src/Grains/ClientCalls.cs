@@ -44,10 +44,14 @@ internal static class ClientCalls
         ArgumentNullException.ThrowIfNull(change);
         var valid = change.ToChange();
         var named = KeyOf(engine, key, valid.IsDelete);
-        if (change.Deadline != 0) caller = caller with { Deadline = new(change.Deadline) };
+        caller = WithDeadlineOf(change, caller);
         var written = await new AdmittedCalls(engine, caller).ChangeAsync(named, valid, cancellation);
         return IfOverloaded(written.Refusal) ?? KeyWrite.From(written.OrThrow(nameof(key)).ToResult());
     }
+
+    public static Caller WithDeadlineOf(KeyChange change, Caller caller) => change.Deadline == 0
+        ? caller
+        : caller with { Arrival = caller.Arrival with { Deadline = new(change.Deadline) } };
 
     /// <summary>
     /// Returns the response to a change that was rejected for overload; otherwise null. The rejection is not thrown,

@@ -27,6 +27,9 @@ internal sealed class KeyGrain(ReplicaHost host, StoreEngine engine, IGrainFacto
 
     private ActiveKey ActiveKey => _activeKey ?? throw new InvalidOperationException("The grain is not active.");
 
+    /// <summary>The client of a call that begins now.</summary>
+    private Caller Client => ClientCalls.Client with { Arrival = Arrival.Now(engine.Time) };
+
     public bool IsOf(IGrainFactory silo) => grains == silo;
 
     public override Task OnActivateAsync(CancellationToken cancellationToken)
@@ -75,16 +78,15 @@ internal sealed class KeyGrain(ReplicaHost host, StoreEngine engine, IGrainFacto
     /// this node owns the key.
     /// </summary>
     public Task<KeyRead> GetAsync(CancellationToken cancellationToken) =>
-        ClientCalls.GetAsync(
-            engine, ClientCalls.Client, ActiveKey.Key.Text, Consistency.Linearizable, cancellationToken);
+        ClientCalls.GetAsync(engine, Client, ActiveKey.Key.Text, Consistency.Linearizable, cancellationToken);
 
     /// <inheritdoc cref="GetAsync"/>
     public Task<HistoryRead> GetHistoryAsync(CancellationToken cancellationToken) =>
-        ClientCalls.GetHistoryAsync(engine, ClientCalls.Client, ActiveKey.Key.Text, cancellationToken);
+        ClientCalls.GetHistoryAsync(engine, Client, ActiveKey.Key.Text, cancellationToken);
 
     /// <inheritdoc cref="GetAsync"/>
     public Task<KeyWrite> ChangeAsync(KeyChange change, CancellationToken cancellationToken) =>
-        ClientCalls.ChangeAsync(engine, ClientCalls.Client, ActiveKey.Key.Text, change, cancellationToken);
+        ClientCalls.ChangeAsync(engine, Client, ActiveKey.Key.Text, change, cancellationToken);
 
     /// <summary>
     /// Deactivates the grain from a thread pool thread. The caller may be another grain that is activating, which holds

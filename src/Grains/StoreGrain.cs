@@ -20,15 +20,15 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
     private Caller Client { get; set; } = ClientCalls.Client;
 
     /// <summary>
-    /// The call filter: checks that the client expects this cluster's data, identifies the client for fair sharing
-    /// under overload, and charges the response's memory.
+    /// The call filter: stamps the call's arrival, checks that the client expects this cluster's data, identifies the
+    /// client for fair sharing under overload, and charges the response's memory.
     /// </summary>
     public async Task Invoke(IIncomingGrainCallContext context)
     {
+        var arrival = Arrival.Now(engine.Time);
         if (StoreContext.DataId is { } expected && await engine.CheckDataIdAsync(expected, null) is { } refusal)
             throw StoreContext.Rejection(refusal.Message);
-        var instance = context.SourceId.GetHashCode();
-        if (Client.Instance != instance) Client = Client with { Instance = instance };
+        Client = ClientCalls.Client with { Instance = context.SourceId.GetHashCode(), Arrival = arrival };
 #pragma warning disable ORLEANS0014 // the rest uses no state of the grain
         await StartOffScheduler(context).ConfigureAwait(false);
 #pragma warning restore ORLEANS0014
@@ -52,7 +52,8 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
         using var span = ClientCalls.Trace();
         ArgumentNullException.ThrowIfNull(prefix);
         ArgumentNullException.ThrowIfNull(put);
-        var (key, caller) = (engine.Sequences.KeyOf(Client, prefix), Client with { Deadline = new(put.Deadline) });
+        var key = engine.Sequences.KeyOf(Client, prefix);
+        var caller = ClientCalls.WithDeadlineOf(put, Client);
         cancellationToken.ThrowIfCancellationRequested();
         var pushed = await new AdmittedCalls(engine, caller).PushAsync(key.OrThrow(nameof(prefix)), put.ToChange());
         return ClientCalls.IfOverloaded(pushed.Refusal) ?? KeyWrite.From(pushed.OrThrow(nameof(put)).ToResult());

@@ -56,7 +56,7 @@ public sealed class ResultTests : ApiTest
         var change = _store.LastChange!;
         Assert.Equal(new Value("[1]"u8.ToArray(), "application/json"), change.Value);
         Assert.Equal(Condition.At(9), change.Condition);
-        Assert.Equal((1500, 0), (change.Ttl, change.ExpiresAt)); // counted by the store, not by this node's clock
+        Assert.Equal((1500, 0), (change.TimeToLive.WholeMilliseconds(), change.Expiry.Milliseconds)); // counted by the store, not by this node's clock
         Assert.Equal(1u, change.Id.High >> 63); // hashed from the idempotency key
         Assert.NotEqual(0u, change.Fingerprint);
         await DeleteAsync("/k");
@@ -73,7 +73,7 @@ public sealed class ResultTests : ApiTest
         var received = (await PutAsync("/k", "1", id)).Is(504).Header(Received)!;
         Assert.Equal($"{Clock.GetUtcNow().ToUnixTimeMilliseconds()}", received);
         Assert.Null((await PutAsync("/k", "1", id, age, (Received, received))).Is(504).Header(Received));
-        Assert.Equal(received, $"{_store.LastChange!.SentAfter}");
+        Assert.Equal(received, $"{_store.LastChange!.FirstReceived.Milliseconds}");
         (await PutAsync("/k", "1", id, age, (Received, "noon"))).IsProblem(400, "bad-request");
     }
 
@@ -82,14 +82,14 @@ public sealed class ResultTests : ApiTest
     {
         var id = ("Idempotency-Key", "x");
         (await PutAsync("/k", "1", id, ("Idempotency-Age", "2.5"))).Is(201);
-        Assert.InRange(_store.LastChange!.Age, 2500, 2500 + Poll.Patience.TotalMilliseconds);
+        Assert.InRange(_store.LastChange!.RepeatAge.TotalSeconds, 2.5, 2.5 + Poll.Patience.TotalSeconds);
         (await PutAsync("/k", "1", id)).Is(201);
-        Assert.Equal(0, _store.LastChange!.Age);
+        Assert.Equal(0, _store.LastChange!.RepeatAge.TotalMilliseconds);
         (await PutAsync("/k", "1", id, ("Idempotency-Age", "0"))).Is(201); // older clients round a quick retry to 0
-        Assert.True(_store.LastChange!.Age >= 1);
+        Assert.True(_store.LastChange!.RepeatAge.TotalMilliseconds >= 1);
         const string Batch = """{"operations":[{"op":"increment","key":"k","idempotencyKey":"x"}]}""";
         (await Node.SendAsync("POST", "/_/batch", Json(Batch), ("Idempotency-Age", "0"))).Is(200);
-        Assert.True(_store.LastChange!.Age >= 1); // a batch adds the time since it arrived
+        Assert.True(_store.LastChange!.RepeatAge.TotalMilliseconds >= 1); // a batch adds the time since it arrived
         foreach (var wrong in new[] { "-1", "soon", "", "1e99" })
             (await PutAsync("/k", "1", id, ("Idempotency-Age", wrong))).IsProblem(400, "bad-request");
     }

@@ -134,7 +134,7 @@ public sealed class BatchTests
     [InlineData(99, false), InlineData(100, true)]
     public void A_condition_that_fails_on_an_overdue_value_says_so_if_its_batch_deletes_it(long now, bool isOverdue)
     {
-        var create = Change.Set(Notation.Id("a"), X, Condition.Absent) with { AsOf = now };
+        var create = new ChangeAttempt(Change.Set(Notation.Id("a"), X, Condition.Absent)) { ProposedAt = new(now) };
         var batch = Batch.Apply(new Entry(1, 1, X, 100, 0, []), [new(create, 0), Delete("b", 1)]);
         Assert.True(batch.Entry.IsTombstone);
         Assert.IsType(isOverdue ? typeof(Outcome.Overdue) : typeof(Outcome.ConditionFailed), batch.Items[0].Result);
@@ -153,7 +153,8 @@ public sealed class BatchTests
         ];
         foreach (var change in changes)
         {
-            var batch = Batch.Apply(new Entry(1, 1, X, 100, 0, []), [new(change with { AsOf = now }, 0)]);
+            var attempt = new ChangeAttempt(change) { ProposedAt = new(now) };
+            var batch = Batch.Apply(new Entry(1, 1, X, 100, 0, []), [new(attempt, 0)]);
             Assert.Equal((isOverdue, !isOverdue), (batch.Items[0].Result is Outcome.Overdue, batch.IsAltered));
         }
     }
@@ -184,7 +185,7 @@ public sealed class BatchTests
     private static Proposal Expiry(string id, long overdue) => new(new ValueExpiry(Notation.Id(id), new(overdue)), 0);
 
     private static Proposal Set(string id, Condition condition = default, uint print = 0) =>
-        new(new Change(Notation.Id(id), X, condition, 0, print), 0);
+        new(new Change(Notation.Id(id), X, condition) { Fingerprint = print }, 0);
 
     private static Proposal Delete(string id, long revision) =>
         new(Change.Delete(Notation.Id(id), revision), 0);

@@ -94,7 +94,11 @@ public sealed class DroppedIdsTests
             var before = _entries[key];
             _entries[key] = Batch.Apply(before, Enumerable.Range((int)before.Revision + 1, random.Next(1, 17)).Select(
                 n => new Proposal(
-                    Change.Increment(idOf(key, n), 1) with { SentBy = 9 + (n * millisecondsEach) }, 0))).Entry;
+                    new ChangeAttempt(Change.Increment(idOf(key, n), 1))
+                    {
+                        LastSentBy = new(9 + (n * millisecondsEach)),
+                    },
+                    0))).Entry;
             _dropped.Add(Keys[key], before, _entries[key]);
         }
     }

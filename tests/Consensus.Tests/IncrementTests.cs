@@ -69,8 +69,8 @@ public sealed class IncrementTests
     public void It_does_not_build_on_a_value_that_is_overdue_as_of_its_proposal(long asOf, bool builds)
     {
         var entry = Holding("1") with { ExpiresAt = Noon };
-        var change = Change.Increment(new(0, 1), 1) with { AsOf = asOf };
-        var touch = Change.Touch(new(0, 2), 2 * Noon) with { AsOf = asOf };
+        var change = new ChangeAttempt(Change.Increment(new(0, 1), 1)) { ProposedAt = new(asOf) };
+        var touch = new ChangeAttempt(Change.Touch(new(0, 2), 2 * Noon)) { ProposedAt = new(asOf) };
         Assert.Equal(builds, Batch.Apply(entry, [new(change, 0)]).IsAltered);
         Assert.Equal(builds, Batch.Apply(entry, [new(touch, 0)]).IsAltered);
     }

@@ -12,7 +12,7 @@ public sealed class RepeatTests
 
     /// <summary>Changes 0 to 19, one a second, of which the first four have left the entry.</summary>
     private static readonly Entry Busy = Apply(
-        Entry.Unwritten(1, 0), [.. Enumerable.Range(0, Kept + 4).Select(i => Change($"c{i}") with { SentBy = At(i) })]);
+        Entry.Unwritten(1, 0), [.. Enumerable.Range(0, Kept + 4).Select(i => Sent($"c{i}", At(i)))]);
 
     [Theory]
     [InlineData(2, true)] // c3 was sent after it and has been dropped
@@ -21,7 +21,7 @@ public sealed class RepeatTests
     [InlineData(12, false)]
     public void It_is_applied_only_if_no_id_was_dropped_since_its_first_attempt(int firstSent, bool isForgotten)
     {
-        var repeat = Change("x") with { Age = 500, SentAfter = At(firstSent) };
+        var repeat = Change("x") with { FirstSentAfter = new(At(firstSent)) };
         var result = Batch.Apply(Busy, [new(repeat, 0)]).Items[0].Result;
         Assert.Equal(isForgotten, result is Outcome.Unknown { IsForgotten: true });
         Assert.Equal(!isForgotten, result is Outcome.Committed);
@@ -30,7 +30,7 @@ public sealed class RepeatTests
     [Fact]
     public void It_gets_its_first_result_while_the_entry_has_its_id()
     {
-        var repeat = Change("c9") with { Age = 500, SentAfter = At(9) };
+        var repeat = Change("c9") with { FirstSentAfter = new(At(9)) };
         Assert.Equal(new Outcome.Committed(10, false), Batch.Apply(Busy, [new(repeat, 0)]).Items[0].Result);
     }
 
@@ -41,7 +41,7 @@ public sealed class RepeatTests
     [Fact]
     public void An_old_one_is_applied_only_if_the_key_never_lost_an_id()
     {
-        var repeat = Change("x") with { Age = 900_000, SentAfter = OrleansKv.Change.LongAgo };
+        var repeat = Change("x") with { FirstSentAfter = OrleansKv.Change.SentLongAgo };
         Assert.IsType<Outcome.Committed>(Batch.Apply(Entry.Unwritten(1, 0), [new(repeat, 0)]).Items[0].Result);
         Assert.Same(Outcome.Forgotten, Batch.Apply(Entry.Unwritten(1, 7), [new(repeat, 0)]).Items[0].Result);
     }
@@ -50,9 +50,9 @@ public sealed class RepeatTests
     public void A_time_that_was_not_known_counts_as_the_next_one_that_is()
     {
         var blind = Apply(Entry.Unwritten(1, 0), [.. Enumerable.Range(0, Kept + 1)
-            .Select(i => Change($"c{i}") with { SentBy = long.MaxValue })]);
+            .Select(i => Sent($"c{i}", long.MaxValue))]);
         Assert.Equal(long.MaxValue, blind.SinceTime);
-        Assert.Equal(At(30), Apply(blind, [Change("y") with { SentBy = At(30) }]).SinceTime);
+        Assert.Equal(At(30), Apply(blind, [Sent("y", At(30))]).SinceTime);
     }
 
     [Fact]
@@ -77,7 +77,11 @@ public sealed class RepeatTests
         Assert.Equal("01" + "05" + "00" + "04" + "02" + Time + "01" + "09010205" + Time, Hex(to));
 
         to = new ByteWriter();
-        var repeat = new Change(new(1, 2), null, default) { SentAfter = 1_700_000_000_000, Age = 9 };
+        var repeat = new Change(new(1, 2), null, default)
+        {
+            FirstSentAfter = new(1_700_000_000_000),
+            RepeatAge = TimeSpan.FromMilliseconds(9),
+        };
         ChangeCodec.Write(to, new Dispatch(repeat));
         Assert.Equal("0102" + "80" + Time + "0000" + "00" + "00000000" + "00" + "00" + "00", Hex(to));
     }
@@ -88,7 +92,9 @@ public sealed class RepeatTests
 
     private static Change Change(string id) => new(Notation.Id(id), new(new byte[] { 1 }, Value.Binary), default);
 
-    private static Entry Apply(Entry start, Change[] changes) => changes.Aggregate(
+    private static ChangeAttempt Sent(string name, long time) => new(Change(name)) { LastSentBy = new(time) };
+
+    private static Entry Apply(Entry start, KeyCommand?[] changes) => changes.Aggregate(
         start, (entry, change) => Batch.Apply(entry, [new(change, 0)]).Entry);
 
     private static Entry Copy(Entry entry)

@@ -14,7 +14,8 @@ public sealed class BatchRunTests
         store.Resumed = gate.Task;
         using var engine = TestEngine.Over(store, time);
         var change = Change.Increment(default, 1) with { RepeatAge = TimeSpan.FromSeconds(seconds) };
-        var running = new BatchRun(engine, new(Grant.Everything("the test"), FrontEndRules.Default), _ => 0)
+        var caller = new Caller(Grant.Everything("the test"), FrontEndRules.Default) { Arrival = Arrival.Now(time) };
+        var running = new BatchRun(engine, caller, _ => 0)
             .RunAsync([new(Key.From("k"), change), new(Key.From("k"), change)], default);
         time.Advance(TimeSpan.FromSeconds(8));
         gate.SetResult();

@@ -24,7 +24,7 @@ public sealed class FairnessTests : IDisposable
     {
         var burst = ListMany(2000);
         Assert.Equal(EngineLimits.ParallelLists, burst.Count(listing => listing.IsAdmitted.IsCompleted));
-        using (var get = _admission.TryEnter(null, Greedy)) Assert.NotNull(get);
+        using (var get = _admission.TryEnter(Demand.Read, Greedy)) Assert.NotNull(get);
         foreach (var listing in burst)
             using (listing.Request)
                 Assert.True(await listing.IsAdmitted.Soon());
@@ -78,8 +78,8 @@ public sealed class FairnessTests : IDisposable
     public void A_client_that_has_filled_a_budget_leaves_a_bounded_share_to_the_others(int? bytes)
     {
         var taken = Fill(bytes, _ => Greedy);
-        Assert.NotNull(_admission.TryEnter(bytes, Modest));
-        Assert.Null(_admission.TryEnter(bytes, Greedy));
+        Assert.NotNull(_admission.TryEnter(DemandOf(bytes), Modest));
+        Assert.Null(_admission.TryEnter(DemandOf(bytes), Greedy));
         Assert.InRange(Fill(bytes, i => Modest with { Holder = $"{i}" }), 1, taken / 2);
     }
 
@@ -108,20 +108,20 @@ public sealed class FairnessTests : IDisposable
     {
         Fill(MiB, _ => Greedy);
         _admission.Take(_limits.MaxRequestBytes);
-        using var small = _admission.TryEnter(1, Greedy);
+        using var small = _admission.TryEnter(Demand.Write(1), Greedy);
         Assert.True(small!.TryTake(1));
         Assert.False(small.TryTake(EngineLimits.SmallValue));
     }
 
     /// <returns>The number of requests that were admitted before the first refusal.</returns>
     private int Fill(int? bytes, Func<int, ClientId> client) =>
-        Enumerable.Range(0, 10_000).TakeWhile(i => _admission.TryEnter(bytes, client(i)) is not null).Count();
+        Enumerable.Range(0, 10_000).TakeWhile(i => _admission.TryEnter(DemandOf(bytes), client(i)) is not null).Count();
 
     private List<Listing> ListMany(int count) => [.. Enumerable.Range(0, count).Select(_ => List(Greedy, 1000))];
 
     private Listing List(ClientId client, int keys, CancellationToken cancellation = default)
     {
-        var request = _admission.TryEnter(null, client)!;
+        var request = _admission.TryEnter(Demand.Read, client)!;
         return new(request, request.TryListAsync(keys, cancellation));
     }
 
@@ -129,4 +129,6 @@ public sealed class FairnessTests : IDisposable
         Assert.Equal((0, 0, 0), (_admission.Requests.Count, _admission.Listings.Running, _admission.Listings.Waiting));
 
     private sealed record Listing(Reservation Request, Task<bool> IsAdmitted);
+
+    private static Demand DemandOf(long? writeBytes) => writeBytes is { } bytes ? Demand.Write(bytes) : Demand.Read;
 }

@@ -11,14 +11,15 @@ public sealed class RetryAgeTests : IDisposable
 {
     private static readonly TimeSpan Wait = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>A caller that waits for write capacity, as those of the Redis port do.</summary>
-    private static readonly Caller Patient = new(Grant.Everything("the test"), new() { WaitsForRoom = true });
-
     private readonly FakeTimeProvider _time = new();
     private readonly ScriptedStore _store = new();
     private readonly StoreEngine _engine;
 
     public RetryAgeTests() => _engine = TestEngine.Over(_store, _time);
+
+    /// <summary>A caller that arrives now, and waits for write capacity as those of the Redis port do.</summary>
+    private Caller Patient =>
+        new(Grant.Everything("the test"), new() { WaitsForRoom = true }) { Arrival = Arrival.Now(_time) };
 
     public void Dispose() => _engine.Dispose();
 

@@ -8,7 +8,8 @@ namespace OrleansKv.Engine.Tests;
 /// <summary>Three real replicas, each with its engine.</summary>
 public abstract class ThreeEngines : IAsyncLifetime
 {
-    protected static readonly Caller Anyone = new(Grant.Everything("the test"), FrontEndRules.Default);
+    protected static Caller Anyone =>
+        new(Grant.Everything("the test"), FrontEndRules.Default) { Arrival = Arrival.Now(TimeProvider.System) };
 
     private readonly TempFolder _folder = new();
     private readonly List<ReplicaHost> _hosts = [];

@@ -52,7 +52,8 @@ public abstract class RespTest : IAsyncLifetime
         {
             await node.App.StopAsync().Soon();
             Assert.Equal((0, 0), (node.Admission.Bytes, node.Admission.Drafts.Used));
-            var free = Enumerable.Range(0, Limits.MaxRequests + 1).Count(_ => node.Admission.TryRequest());
+            var free = Enumerable.Range(0, Limits.MaxRequests + 1)
+                .Count(_ => node.Admission.TryEnter(Demand.Pipeline) is not null);
             Assert.Equal(Limits.MaxRequests, free);
             Assert.Empty(node.Log.Errors);
             await node.Server.DisposeAsync();

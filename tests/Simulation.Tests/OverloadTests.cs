@@ -16,7 +16,7 @@ public sealed class OverloadTests
         Assert.Null(TransactionScript.Play(plan, s =>
         {
             var results = s.Do(s.A, host => Task.WhenAll(Enumerable.Range(0, 300).Select(i =>
-                host.Store.TransactAsync(Put(s, Key.From($"t{i}")), UnixTime.None, default).AsTask())));
+                host.Store.TransactAsync(Put(s, Key.From($"t{i}")), host.Arrive(), default).AsTask())));
             var failures = results.Where(result => result is not Outcome.Committed).ToList();
             // A third wave could begin only 0.2 s before the deadline.
             Assert.Equal(2 * SlotExecution.Slots, results.Length - failures.Count);
@@ -48,7 +48,7 @@ public sealed class OverloadTests
 
             var both = new TransactionPlan([s.X, s.Y], new HashSet<int>(), (_, _) => new(TransactionDecision.None));
             var reads = s.Do(s.A, host => Task.WhenAll(Enumerable.Range(0, 200).Select(_ =>
-                host.Store.TransactAsync(both, UnixTime.None, default).AsTask())));
+                host.Store.TransactAsync(both, host.Arrive(), default).AsTask())));
             Assert.Contains(reads, read => read is Outcome.Committed);
             Assert.Contains(reads, read => read is Outcome.NotApplied { Cause: Cause.Overloaded });
             Assert.Equal(0, s.A.Host!.Cluster.LargeReads.Count);

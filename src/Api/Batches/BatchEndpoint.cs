@@ -12,8 +12,7 @@ internal sealed class BatchEndpoint(StoreEngine engine)
         var items = await BatchBody.OfBatch.ReadAsync<Parsed<BatchItem>[]>(
             request.Context, engine.Options,
             (body, lists) => Parse(
-                body, lists[0], request.CallerForParsing,
-                new(whole.Value?.Text, keepsReceipts.Value, request.AgeNow(age.Value, engine.Time))));
+                body, lists[0], request.CallerForParsing, new(whole.Value?.Text, keepsReceipts.Value, age.Value)));
         if (items.Problem is { } problem) return problem;
         KeyOperation[] valid = [.. from item in items.Value! where item.Problem is null select item.Value!.Operation];
         var results = await new BatchRun(engine, request.Caller, JsonBody.BytesOf).RunAsync(valid, request.Aborted);

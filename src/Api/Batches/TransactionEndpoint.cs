@@ -16,8 +16,7 @@ internal sealed class TransactionEndpoint(StoreEngine engine)
         if (body.Problem is { } problem) return problem;
         var received = engine.Time.GetUtcNow();
         var ended = await engine.TransactAsync(
-            caller, body.Value!.ToRequest(request.Aged(idempotency.Value, engine.Time)), JsonBody.BytesOf,
-            request.Aborted);
+            caller, body.Value!.ToRequest(idempotency.Value), JsonBody.BytesOf, request.Aborted);
         if (ended.Refusal is { } refusal) return Problems.Of(refusal);
         var outcome = ended.Value;
         var items = outcome.Succeeded ? body.Value.Then : body.Value.Else;

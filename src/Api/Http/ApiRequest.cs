@@ -8,9 +8,6 @@ namespace OrleansKv.Api.Http;
 /// <param name="Path">The decoded path, without its leading slash and without any _/apps/{name}/ prefix.</param>
 internal sealed record ApiRequest(HttpContext Context, Route Route, string Path, QueryText Query, Caller Caller)
 {
-    /// <summary>The clock's timestamp when the request's headers had arrived.</summary>
-    public required long Arrived { get; init; }
-
     public IHeaderDictionary Headers => Context.Request.Headers;
 
     /// <summary>Whether the client says that it has sent this change before.</summary>
@@ -24,17 +21,6 @@ internal sealed record ApiRequest(HttpContext Context, Route Route, string Path,
     public Caller CallerForParsing => IsRetry ? Caller.WithoutNodeLimits() : Caller;
 
     public CancellationToken Aborted => Context.RequestAborted;
-
-    /// <summary>
-    /// Returns a retry's current age: the age that the client sent, plus the time since the headers arrived, because
-    /// the body may have been slow (rule R60). A first attempt's age stays zero.
-    /// </summary>
-    public TimeSpan AgeNow(TimeSpan sent, TimeProvider time) =>
-        sent == TimeSpan.Zero ? sent : sent + time.GetElapsedTime(Arrived);
-
-    /// <summary>Returns the retry data with its age updated by <see cref="AgeNow"/>.</summary>
-    public Idempotency? Aged(Idempotency? sent, TimeProvider time) =>
-        sent is { } given ? given with { Age = AgeNow(given.Age, time) } : null;
 }
 
 /// <summary>An HTTP route: its methods and path, the role that it requires, and its handler.</summary>

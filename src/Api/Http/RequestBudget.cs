@@ -15,14 +15,12 @@ internal static class RequestBudget
     {
         if (!admission.IsWithinRate(client.Address)) return Problems.TooManyRequests();
         // A body without a Content-Length counts as one byte until it has arrived.
-        long? changeBytes = context.Request.Method is "PUT" or "POST" or "DELETE"
-            ? context.Request.ContentLength ?? (HasBody(context) ? 1 : 0)
-            : null;
-        var reservation = admission.TryEnter(changeBytes, client);
+        var demand = context.Request.Method is "PUT" or "POST" or "DELETE"
+            ? Demand.Write(context.Request.ContentLength ?? (HasBody(context) ? 1 : 0))
+            : Demand.Read;
         var isUrgent = UrgentKeys.IsUrgent(key, creates: context.Request.Headers.IfNoneMatch == "*");
-        if (reservation is null && isUrgent) reservation = admission.TryEnterUrgent(changeBytes);
-        if (reservation is null) return Problems.Overloaded();
-        reservation.IsUrgent = isUrgent;
+        if (admission.TryEnter(demand with { IsUrgent = isUrgent }, client) is not { } reservation)
+            return Problems.Overloaded();
         context.Features.Set(reservation);
         return reservation;
     }

@@ -27,7 +27,7 @@ internal static class ChangeRequest
         var idempotency = IdempotencyHeaders.Of(headers, query);
         if (idempotency.Problem is { } noId) return noId;
         var change = operation.NewChange(given.Value, value, by.Value, ttl ?? 0, expiry.Value);
-        return (request.Aged(idempotency.Value, engine.Time)?.Identify(key, change) ?? change, given.Value);
+        return (idempotency.Value?.Identify(key, change) ?? change, given.Value);
     }
 
     private static ValueTask<Parsed<PutBody>> BodyOfAsync(ApiRequest request, OperationInfo operation, int maxBytes) =>

@@ -19,8 +19,7 @@ internal sealed class TakeEndpoint(StoreEngine engine)
         if (range.Problem is { } noRange) return noRange;
         if (await RequestBody.UnwantedAsync(context, Usage) is { } unwanted) return unwanted;
         var taken = await engine.TakeAsync(
-            request.Caller, range.Value!, request.Aged(idempotency.Value, engine.Time), JsonBody.BytesOf,
-            request.Aborted);
+            request.Caller, range.Value!, idempotency.Value, JsonBody.BytesOf, request.Aborted);
         if (taken.Refusal is { } refusal) return Problems.Of(refusal);
         switch (taken.Value)
         {

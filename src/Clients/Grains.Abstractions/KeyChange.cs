@@ -95,12 +95,12 @@ public sealed class KeyChange
         Condition = (byte)change.Condition.Kind,
         ConditionRevision = change.Condition.Revision,
         ConditionTag = change.Condition.Tag,
-        ExpiresAt = change.ExpiresAt,
+        ExpiresAt = change.Expiry.Milliseconds,
         Fingerprint = change.Fingerprint,
         Kind = (byte)change.Kind,
         By = change.By,
-        Ttl = change.Ttl,
-        Age = change.Age,
+        Ttl = change.TimeToLive.WholeMilliseconds(),
+        Age = change.RepeatAge.WholeMilliseconds(),
         KeepsReceipt = change.KeepsReceipt,
     };
 
@@ -131,10 +131,14 @@ public sealed class KeyChange
         if (System.Text.Encoding.UTF8.GetByteCount(ContentType ?? "") > Limits.ContentTypeBytes)
             throw new ArgumentException($"The media type is longer than {Limits.ContentTypeBytes} bytes.");
         var value = Bytes.ToValue(Value, ContentType);
-        return new(new(IdHigh, IdLow), value, condition, ExpiresAt, Fingerprint, (ChangeKind)Kind, By)
+        return new(new(IdHigh, IdLow), value, condition)
         {
-            Ttl = Ttl,
-            Age = Age,
+            Kind = (ChangeKind)Kind,
+            By = By,
+            Expiry = new(ExpiresAt),
+            TimeToLive = Durations.FromMilliseconds(Ttl),
+            Fingerprint = Fingerprint,
+            RepeatAge = Durations.FromMilliseconds(Age),
             KeepsReceipt = KeepsReceipt && Fingerprint != 0,
         };
     }

@@ -7,18 +7,15 @@ namespace OrleansKv;
 /// </summary>
 public interface INodeStore : IKeyValueStore
 {
-    /// <summary>Applies one change of a key, with a deadline.</summary>
-    /// <param name="deadline">
-    /// The time by this node's clock after which the change is no longer proposed, or none. The operation timeout
-    /// applies in any case.
-    /// </param>
-    ValueTask<Outcome> ChangeAsync(Key key, Change change, UnixTime deadline, CancellationToken cancellationToken);
+    /// <summary>Applies one change of a key for a client's request.</summary>
+    ValueTask<Outcome> ChangeAsync(Key key, Change change, Arrival arrival, CancellationToken cancellationToken);
 
     /// <summary>
     /// Records all retried changes of a batch in the retry log with one write, instead of one each (rule R104). This is
     /// only an optimization: a retry that is left out is recorded when it runs.
     /// </summary>
-    ValueTask NoteRetriesAsync(IEnumerable<Change> changes, CancellationToken cancellationToken) => default;
+    ValueTask NoteRetriesAsync(IEnumerable<Change> changes, Arrival arrival, CancellationToken cancellationToken) =>
+        default;
 
     /// <summary>The minimum time for which a tombstone and its operation ids are kept: timing.grace.</summary>
     TimeSpan Grace => TimeSpan.MaxValue;
@@ -33,14 +30,11 @@ public interface INodeStore : IKeyValueStore
     ICommandStore? Commands => null;
 
     /// <summary>Runs a strictly serializable transaction.</summary>
-    /// <param name="deadline">
-    /// The time by this node's clock at which to give up, or none. The operation timeout applies in any case.
-    /// </param>
     /// <returns>
     /// Committed without a value if the plan's last decision took effect. Committed with the stored result as its value
     /// if an earlier attempt took effect. TooLong if a limit is exceeded; otherwise the same failures as a change.
     /// </returns>
-    ValueTask<Outcome> TransactAsync(TransactionPlan plan, UnixTime deadline, CancellationToken cancellationToken);
+    ValueTask<Outcome> TransactAsync(TransactionPlan plan, Arrival arrival, CancellationToken cancellationToken);
 
     /// <summary>
     /// Reads the current clear epoch, to be passed to <see cref="ClearEpochAsync"/>, and returns it as the result's

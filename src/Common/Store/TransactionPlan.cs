@@ -30,7 +30,7 @@ public sealed record TransactionPlan(
     /// The ids of several client requests that are combined in this transaction. The decision function must recognize
     /// their retries itself, from <see cref="KeyState.Receipt"/> and <see cref="KeyState.MayHaveLost"/>.
     /// </summary>
-    public IReadOnlyList<Change> Requests { get; init; } = [];
+    public IReadOnlyList<(Change Change, Arrival Arrival)> Requests { get; init; } = [];
 
     /// <summary>The index of the receipt key that the store has added (rule R180); null if there is none.</summary>
     public int? ReceiptIndex { get; init; }
@@ -84,10 +84,6 @@ public sealed record TransactionPlan(
     /// operation ids. Each lock carries its whole entry, and a stream to a peer drops messages once 32 MiB are queued.
     /// </summary>
     public long MaxLockedBytes => Math.Min(MaxReadBytes, int.MaxValue) + (8 * Limits.ValueBytes);
-
-    /// <summary>Returns the plan with a wait at this node added to the age of every retry in it (rule R60).</summary>
-    public TransactionPlan After(TimeSpan wait) =>
-        this with { Identity = Identity.After(wait), Requests = [.. Requests.Select(request => request.After(wait))] };
 }
 
 /// <summary>How a transaction behaves when other transactions need the same keys.</summary>

@@ -41,7 +41,8 @@ public static class ChangeCodec
         else to.Number(change.Condition.Revision);
         to.Number(change.Expiry.Milliseconds);
         to.UInt32(change.Fingerprint);
-        to.Signed(OperationTable.Find(change.Kind, hasValue: false) is { Grows: true } ? change.MaxLength : change.By);
+        var grows = OperationTable.Find(change.Kind, hasValue: false) is { Grows: true };
+        to.Signed(grows ? options.MaxLength ?? 0 : change.By);
         to.Number(change.TimeToLive.WholeMilliseconds());
         to.Flag(change.Value is not null);
         if (change.Value is { } value) to.Value(value);

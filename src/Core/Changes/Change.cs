@@ -1,7 +1,7 @@
 namespace OrleansKv;
 
 /// <summary>One change of one key, as a client requested it.</summary>
-public sealed partial record Change
+public sealed record Change
 {
     /// <summary>
     /// Creates a put, or a delete if the value is null. Set <see cref="Kind"/> for any other operation.
@@ -28,10 +28,7 @@ public sealed partial record Change
     /// <summary>The operation to perform, such as a write or an increment.</summary>
     public ChangeKind Kind { get; init; }
 
-    /// <summary>
-    /// The number that an increment adds. For a change that makes the value longer, the maximum length of the result;
-    /// 0: <see cref="Limits.ValueBytes"/>.
-    /// </summary>
+    /// <summary>The number that an increment adds.</summary>
     public long By { get; init; }
 
     /// <summary>
@@ -47,15 +44,18 @@ public sealed partial record Change
     public TimeSpan TimeToLive { get; init; }
 
     /// <summary>
-    /// How long ago the first attempt was sent, by the client's monotonic clock. Zero if this is the first attempt, or
-    /// if the client reports no age.
+    /// How long before this attempt the first one was sent, by the client's monotonic clock. Zero if this is the first
+    /// attempt, or if the client reports no age.
     /// </summary>
     public TimeSpan RepeatAge { get; init; }
 
+    /// <summary>When a node received the first attempt, as it told the client; none if the client did not say.</summary>
+    internal UnixTime FirstReceived { get; init; }
+
     /// <summary>
     /// A lower bound for the time at which the first attempt of this change was sent, by the clocks of a majority (rule
-    /// R60). The receiving node derives it from <see cref="RepeatAge"/>, or from the time at which a node received that
-    /// attempt. None: not known.
+    /// R60). The receiving node derives it from <see cref="RepeatAge"/> and <see cref="FirstReceived"/>. None: the
+    /// change is not known to be a retry.
     /// </summary>
     public UnixTime FirstSentAfter { get; init; }
 
@@ -89,13 +89,6 @@ public sealed partial record Change
     /// <summary>Computes the <see cref="Fingerprint"/> for a change whose id comes from a client.</summary>
     internal uint HashOfRequest() =>
         IdempotencyKeys.Fingerprint(Condition, Value, Expiry.Add(TimeToLive).Milliseconds, Kind, By);
-
-    /// <summary>
-    /// Returns the change with the time that it waited at this node added to its <see cref="RepeatAge"/>. An age of
-    /// zero stays zero.
-    /// </summary>
-    internal Change After(TimeSpan wait) =>
-        RepeatAge == TimeSpan.Zero ? this : this with { RepeatAge = RepeatAge + wait };
 
     /// <summary>This change with an absolute expiry.</summary>
     /// <param name="start">The time from which the time to live counts.</param>

@@ -108,7 +108,7 @@ internal sealed record OperationInfo(string Name, ChangeKind Kind, Takes Takes, 
     /// </summary>
     public bool Deletes { get; init; }
 
-    /// <summary>Whether the operation makes the value longer, up to <see cref="Change.MaxLength"/>.</summary>
+    /// <summary>Whether the operation makes the value longer, up to <see cref="ChangeOptions.MaxLength"/>.</summary>
     public bool Grows { get; init; }
 
     /// <summary>

@@ -108,44 +108,21 @@ public sealed class Admission : IDisposable
             Warn?.Invoke(refused);
     }
 
-    /// <summary>Admits a request if the node has capacity for it.</summary>
-    /// <param name="changeBytes">The declared body length of a write; null for a read.</param>
-    /// <param name="hasArrived">Whether the body is already in memory.</param>
+    /// <summary>Admits a request if the node has capacity for it. The requests of all front ends enter here.</summary>
     /// <returns>The reservation, to be disposed when the request ends; null if the node is at capacity.</returns>
-    public Reservation? TryEnter(long? changeBytes, ClientId client = default, bool hasArrived = false)
+    public Reservation? TryEnter(Demand demand, ClientId client = default)
     {
-        if (changeBytes is null) client = client with { IsReading = true };
-        if (!TryRequest(client)) return null;
-        if (changeBytes is not { } length) return new(this, client, null);
-        // A body over the size limit is rejected later, as too large rather than for overload.
-        var place = _changes.TryEnter(Math.Min(length, _limits.MaxBatchBytes), hasArrived, client);
-        if (place is not null) return new(this, client, place);
-        EndRequest(client);
+        var reservation = demand.IsEmbedded
+            ? new(this, client, null, isCounted: false)
+            : TryCount(demand, client) ?? TryCountAsUrgent(demand);
+        reservation?.IsUrgent = demand.IsUrgent;
+        if (demand is not { HasArrived: true, WriteBytes: { } bytes } || reservation?.TryTake(bytes) is not false)
+            return reservation;
+        reservation.Dispose();
         return null;
     }
 
-    /// <summary>
-    /// Admits a request that <see cref="TryEnter"/> has refused, but that keeps a lock or a silo alive
-    /// (<see cref="UrgentKeys"/>).
-    /// </summary>
-    /// <returns>Null if the reserve for urgent requests is exhausted too, or the body is too large.</returns>
-    public Reservation? TryEnterUrgent(long? changeBytes) =>
-        changeBytes is null or <= EngineLimits.SentAtATime && Requests.TryTakeUrgent()
-            ? new(this, RequestPermits.Urgent, null)
-            : null;
-
-    /// <summary>
-    /// Admits a call from an embedded client, subject only to the memory budget. That client bounds its own calls in
-    /// flight, and their latency mostly reflects the application's thread pool, which a lower limit would not relieve.
-    /// </summary>
-    public Reservation EnterEmbedded(ClientId client) => new(this, client, null, isCounted: false);
-
     public void Dispose() => _rates?.Dispose();
-
-    /// <summary>Counts a request as in progress until <see cref="EndRequest"/>; false at the request limit.</summary>
-    public bool TryRequest(ClientId client = default) => Requests.TryTake(client);
-
-    public void EndRequest(ClientId client) => Requests.Return(client);
 
     /// <summary>
     /// Reserves write capacity for a change whose value has arrived. Waits briefly, and returns null if there is still
@@ -236,6 +213,26 @@ public sealed class Admission : IDisposable
         using var lease = _rates?.AttemptAcquire(client ?? IPAddress.None);
         return lease?.IsAcquired ?? true;
     }
+
+    /// <summary>Counts a request toward the request limit, and a write also toward the write limit.</summary>
+    private Reservation? TryCount(Demand demand, ClientId client)
+    {
+        if (demand.IsRead) client = client with { IsReading = true };
+        if (!Requests.TryTake(client)) return null;
+        if (demand.WriteBytes is not { } length) return new(this, client, null);
+
+        // A body over the size limit is rejected later, as too large rather than for overload.
+        var place = _changes.TryEnter(Math.Min(length, _limits.MaxBatchBytes), demand.HasArrived, client);
+        if (place is not null) return new(this, client, place);
+        Requests.Return(client);
+        return null;
+    }
+
+    /// <summary>Counts an urgent request toward their reserve, unless that is exhausted or the body is large.</summary>
+    private Reservation? TryCountAsUrgent(Demand demand) =>
+        demand is { IsUrgent: true, WriteBytes: null or <= EngineLimits.SentAtATime } && Requests.TryTakeUrgent()
+            ? new(this, RequestPermits.Urgent, null)
+            : null;
 
     private async ValueTask<WorkLimit.Place?> WaitForPlaceAsync(long valueBytes, ClientId client)
     {

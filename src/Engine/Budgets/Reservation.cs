@@ -34,7 +34,7 @@ public sealed class Reservation(Admission admission, ClientId client, WorkLimit.
     /// Whether the request keeps a lock or a silo alive. It then gets more memory from an exhausted budget, enough for
     /// the membership table of a large cluster.
     /// </summary>
-    public bool IsUrgent { get; set; }
+    public bool IsUrgent { get; internal set; }
 
     /// <summary>
     /// Whether a budget that this request draws on is more than half used, so that others may soon be refused.
@@ -52,7 +52,7 @@ public sealed class Reservation(Admission admission, ClientId client, WorkLimit.
         place?.Dispose();
         admission.Return(_taken);
         if (_hasListingPermit) admission.Listings.Leave();
-        if (_hasRequestPermit) admission.EndRequest(client);
+        if (_hasRequestPermit) admission.Requests.Return(client);
     }
 
     /// <summary>Reserves memory even beyond the limit, for a response that can no longer be refused.</summary>
@@ -97,7 +97,7 @@ public sealed class Reservation(Admission admission, ClientId client, WorkLimit.
     {
         var hadPermit = _hasRequestPermit;
         _hasRequestPermit = false;
-        if (hadPermit) admission.EndRequest(client);
+        if (hadPermit) admission.Requests.Return(client);
         if (!await admission.Listings.EnterAsync(Flow.OfListing(client, keys), cancellation)) return false;
         lock (_gate)
         {

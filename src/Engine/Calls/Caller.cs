@@ -4,7 +4,7 @@ namespace OrleansKv.Engine;
 
 /// <summary>
 /// The context of an engine call: the client's permissions, the rules of the front end it uses, its application, and
-/// its deadline.
+/// the arrival of its request.
 /// </summary>
 public sealed record Caller(Grant Grant, FrontEndRules Rules)
 {
@@ -19,7 +19,7 @@ public sealed record Caller(Grant Grant, FrontEndRules Rules)
     /// <summary>See <see cref="ClientId.Instance"/>.</summary>
     public int Instance { get; init; }
 
-    /// <summary>Whether the caller runs in the node's process; see <see cref="Admission.EnterEmbedded"/>.</summary>
+    /// <summary>Whether the caller runs in the node's process; see <see cref="Demand.IsEmbedded"/>.</summary>
     public bool IsEmbedded { get; init; }
 
     /// <summary>The identity under which the call is counted when capacity is divided among clients.</summary>
@@ -30,11 +30,8 @@ public sealed record Caller(Grant Grant, FrontEndRules Rules)
     /// </summary>
     public Reservation? Reservation { get; init; }
 
-    /// <summary>
-    /// The time, by this node's clock, after which no change is proposed. The operation timeout applies instead if it
-    /// ends sooner, or if no deadline is set.
-    /// </summary>
-    public UnixTime Deadline { get; init; }
+    /// <summary>When the request reached this node, and its deadline.</summary>
+    public Arrival Arrival { get; init; }
 
     /// <summary>The receipt of the command that the call is an attempt of; null without an idempotency key.</summary>
     public CommandReceipt? Command { get; init; }

@@ -27,7 +27,7 @@ public readonly record struct Idempotency(string Text, TimeSpan Age = default, U
         Fingerprint = change.HashOfRequest(),
         KeepsReceipt = KeepsReceipt,
         RepeatAge = Age,
-        FirstSentAfter = Age == TimeSpan.Zero ? UnixTime.None : Received,
+        FirstReceived = Received,
     };
 
     /// <summary>

@@ -12,14 +12,15 @@ public readonly struct AdmittedCalls(StoreEngine engine, Caller caller)
     public async ValueTask<Result<ReadResult>> GetAsync(
         Key key, Consistency consistency, CancellationToken cancellation)
     {
-        using var room = TryEnter(consistency == Consistency.Settled ? 0 : null, UrgentKeys.IsUrgent(key.Text));
+        var demand = consistency == Consistency.Settled ? Demand.Write(0) : Demand.Read;
+        using var room = TryEnter(demand with { IsUrgent = UrgentKeys.IsUrgent(key.Text) });
         var read = room is null ? Overloaded : await engine.GetAsync(In(room), key, consistency, cancellation);
         return Counted(read.Value is ReadResult.Found found && !Fits(room!, BytesOf(found.Value)) ? Overloaded : read);
     }
 
     public async ValueTask<Result<KeyHistory>> GetHistoryAsync(Key key, CancellationToken cancellation)
     {
-        using var room = TryEnter(null);
+        using var room = TryEnter(Demand.Read);
         var read = room is null ? Overloaded : await engine.GetHistoryAsync(In(room), key, cancellation);
         return Counted(read.Refusal is null && !Fits(room!, read.Value.Bytes) ? Overloaded : read);
     }
@@ -27,7 +28,7 @@ public readonly struct AdmittedCalls(StoreEngine engine, Caller caller)
     public async ValueTask<Result<ListResult>> ListAsync(
         ListQuery query, bool withValues, CancellationToken cancellation)
     {
-        using var room = TryEnter(null);
+        using var room = TryEnter(Demand.Read);
         var page = room is null ? Overloaded : await engine.ListAsync(In(room), query, cancellation);
         if (page.Refusal is not null || !withValues) return Counted(page);
         return Counted(Fits(room!, page.Value.Keys.Sum(listed => BytesOf(listed.Entry.Value))) ? page : Overloaded);
@@ -36,13 +37,13 @@ public readonly struct AdmittedCalls(StoreEngine engine, Caller caller)
     public async ValueTask<Result<Outcome>> ChangeAsync(Key key, Change change, CancellationToken cancellation)
     {
         var isUrgent = UrgentKeys.IsUrgent(key.Text, creates: change.Condition.Kind == ConditionKind.Absent);
-        using var room = TryEnter(BytesOf(change.Value), isUrgent);
+        using var room = TryEnter(Demand.Write(BytesOf(change.Value)) with { IsUrgent = isUrgent });
         return Counted(room is null ? Overloaded : await engine.ChangeAsync(In(room), key, change, cancellation));
     }
 
     public async ValueTask<Result<Outcome>> PushAsync(Key prefix, Change put)
     {
-        using var room = TryEnter(BytesOf(put.Value));
+        using var room = TryEnter(Demand.Write(BytesOf(put.Value)));
         return Counted(room is null ? Overloaded : await engine.Sequences.PushAsync(In(room), prefix, put));
     }
 
@@ -51,7 +52,7 @@ public readonly struct AdmittedCalls(StoreEngine engine, Caller caller)
     {
         // An oversized transaction must fail as too large, not as overloaded, which would invite a retry.
         var bytes = request.Then.Concat(request.Else).Sum(step => BytesOf(step.Change?.Value));
-        using var room = TryEnter(Math.Min(bytes, Limits.ValueBytes));
+        using var room = TryEnter(Demand.Write(Math.Min(bytes, Limits.ValueBytes)));
         return Counted(
             room is null ? Overloaded : await engine.TransactAsync(In(room), request, ChargeOf, cancellation));
 
@@ -68,18 +69,8 @@ public readonly struct AdmittedCalls(StoreEngine engine, Caller caller)
 
     private Caller In(Reservation room) => caller with { Reservation = room };
 
-    /// <param name="changeBytes">The size of the values that the request writes; null for a read.</param>
-    private Reservation? TryEnter(long? changeBytes, bool isUrgent = false)
-    {
-        var room = caller.IsEmbedded
-            ? engine.Admission.EnterEmbedded(caller.Client)
-            : engine.Admission.TryEnter(changeBytes, caller.Client, hasArrived: true);
-        if (room is null && isUrgent) room = engine.Admission.TryEnterUrgent(changeBytes);
-        room?.IsUrgent = isUrgent;
-        if (room is null || changeBytes is not { } bytes || room.TryTake(bytes)) return room;
-        room.Dispose();
-        return null;
-    }
+    private Reservation? TryEnter(Demand demand) =>
+        engine.Admission.TryEnter(demand with { HasArrived = true, IsEmbedded = caller.IsEmbedded }, caller.Client);
 
     private Result<T> Counted<T>(Result<T> result)
     {

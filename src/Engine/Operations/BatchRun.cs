@@ -8,7 +8,6 @@ namespace OrleansKv.Engine;
 public sealed class BatchRun(StoreEngine engine, Caller caller, Func<Value, long> bytesOf)
 {
     private readonly int _maxAnswerBytes = engine.Options.MaxBatchAnswerBytes;
-    private readonly long _arrived = engine.Time.GetTimestamp();
     private long _answerBytes;
 
     /// <summary>The time after which the run starts no more operations.</summary>
@@ -29,7 +28,8 @@ public sealed class BatchRun(StoreEngine engine, Caller caller, Func<Value, long
         var isBulk = isLarge
             && operations.All(operation => operation.Change is { Kind: ChangeKind.Write, KeepsReceipt: false });
         if (operations.Where(IsRetry).ToList() is { Count: > 1 } retries)
-            await engine.Store.NoteRetriesAsync(retries.Select(retry => Prepared(retry.Change!)), cancellation);
+            await engine.Store.NoteRetriesAsync(
+                retries.Select(retry => Prepared(retry.Change!)), caller.Arrival, cancellation);
         return await (isBulk ? engine.Admission.InBulkAsync(ScheduleAsync) : ScheduleAsync(BatchSchedule.Concurrent));
 
         Task<OperationResult[]> ScheduleAsync(int concurrent) => BatchSchedule.RunAsync(
@@ -43,7 +43,7 @@ public sealed class BatchRun(StoreEngine engine, Caller caller, Func<Value, long
 
         // Retries in a large batch are marked as bulk, so that they cannot use the part of the retry log that is
         // reserved for single requests.
-        Change Prepared(Change change) => change.After(engine.Time.GetElapsedTime(_arrived)) with
+        Change Prepared(Change change) => change with
         {
             Options = isBulk || (isLarge && change.RepeatAge != TimeSpan.Zero) ? ChangeOptions.Bulk : change.Options,
         };

@@ -30,7 +30,7 @@ public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency id
                 return refusal;
         if (idempotency.Age != TimeSpan.Zero)
             await engine.Store.NoteRetriesAsync(
-                entries.Select(entry => Creation(entry.AsRestored() ?? entry)), cancellation);
+                entries.Select(entry => Creation(entry.AsRestored() ?? entry)), caller.Arrival, cancellation);
         var outcomes = await engine.Admission.InBulkAsync(concurrent => BatchSchedule.RunAsync(
             entries, entry => entry.Key, EngineLimits.BatchTime, engine.Time,
             (entry, _, stop) => entry.IsLockClaim ? ReserveAsync(entry, stop) : RestoreAsync(entry, stop),
@@ -62,7 +62,7 @@ public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency id
         // An expired value with a history is restored for the sake of that history, and then expires again.
         if (isOverdue && entry.History.IsEmpty) return Fate.Expired;
         var key = StoreEngine.Stored(caller, entry.Key);
-        var outcome = FateOf(await engine.Store.ChangeAsync(key, Creation(entry), cancellation));
+        var outcome = FateOf(await engine.Store.ChangeAsync(key, Creation(entry), caller.Arrival, cancellation));
         if (outcome != Fate.Failed && (entry.IsDeleted || isOverdue))
             return entry.IsDeleted ? Fate.Deleted : Fate.Expired;
         return outcome == Fate.Existing && SequenceKeys.PrefixOfHead(entry.Key.Text) is not null

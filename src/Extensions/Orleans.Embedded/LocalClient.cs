@@ -43,7 +43,8 @@ internal sealed class LocalClient(
 
     public ILogger Logger => log;
 
-    private AdmittedCalls Calls => new(node.Engine, _caller);
+    /// <summary>The engine, for an attempt that begins now.</summary>
+    private AdmittedCalls Calls => new(node.Engine, _caller with { Arrival = Arrival.Now(node.Engine.Time) });
 
     public async Task<ReadResult> TryGetAsync(
         string key, ReadOptions? options = null, CancellationToken cancellationToken = default)
@@ -203,7 +204,7 @@ internal sealed class LocalClient(
         Send send, Change change, TimeSpan? age, CancellationToken stop)
     {
         if (node.IsStranded) return new Attempt<WriteResult>.Answered(new WriteResult.NotApplied(Stranded), false);
-        if (age is { } since) change = change with { Age = Math.Max(1, (long)Math.Ceiling(since.TotalMilliseconds)) };
+        if (age is { } since) change = change with { RepeatAge = TimeSpan.FromTicks(Math.Max(1, since.Ticks)) };
         var written = await send(change, stop);
         if (written.Refusal is Refusal.Overloaded refusal) return Overloaded<WriteResult>(refusal);
         return written.OrThrow().ToResult() switch

@@ -58,6 +58,10 @@ internal sealed class CommandPipeline(RedisNode node, ClientId client, Action<bo
     private TaskCompletionSource? _wakeup;
     private int _window = RedisLimits.FirstWindow;
     private int _running;
+
+    /// <summary>The connection's place in the request limit; null while no command runs.</summary>
+    private Reservation? _reservation;
+
     private long _admitted;
     private int _unsent;
     private long _bytes;
@@ -109,7 +113,7 @@ internal sealed class CommandPipeline(RedisNode node, ClientId client, Action<bo
         lock (_gate)
         {
             if (!node.Admission.TryTake(bytes)) return false;
-            if (_running == 0 && !node.Admission.TryRequest(client))
+            if ((_reservation ??= node.Admission.TryEnter(Demand.Pipeline, client)) is null)
             {
                 node.Admission.Return(bytes);
                 return false;
@@ -272,7 +276,7 @@ internal sealed class CommandPipeline(RedisNode node, ClientId client, Action<bo
             _window = reply.Size > EngineLimits.SentAtATime
                 ? RedisLimits.LargeWindow
                 : Math.Min(_window + 1, RedisLimits.Window);
-            if (--_running == 0) node.Admission.EndRequest(client);
+            if (--_running == 0) Interlocked.Exchange(ref _reservation, null)?.Dispose();
             WakeWaiters();
         }
         slot.SetResult();

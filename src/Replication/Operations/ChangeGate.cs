@@ -41,14 +41,11 @@ public sealed class ChangeGate(ClusterContext cluster)
     /// Waits up to one round for an interrupted clear to finish. A node reports that it is ready as soon as it has a
     /// majority, and only then can it finish the clear.
     /// </summary>
-    /// <returns>The time waited, which the caller must add to the age of a retry (rule R60).</returns>
-    internal async Task<TimeSpan> WaitForClearAsync(Deadline deadline)
+    internal async Task WaitForClearAsync(Deadline deadline)
     {
-        var began = cluster.Time.GetTimestamp();
         var end = deadline.NotAfter(cluster.Clock.RoundEnd);
         while (MustFinishClear && cluster.Replicas.ReachesMajority && !cluster.Clock.IsPast(end))
             await cluster.Clock.PauseAsync(CheckPause, CancellationToken.None);
-        return cluster.Time.GetElapsedTime(began);
     }
 
     /// <summary>

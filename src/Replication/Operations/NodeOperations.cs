@@ -28,7 +28,7 @@ internal sealed class NodeOperations
         Reads = new(cluster, owners, proposers, keys, OwnerClient);
         SettledReads = new(cluster, OwnerClient, Reads);
         Transactions = new(cluster, replica, OwnerClient, keys, proposers, Dispatcher);
-        Receipts = new(cluster, Transactions, Dispatcher, OwnerClient);
+        Receipts = new(Transactions, Dispatcher, OwnerClient);
         Commands = new(cluster, Reads, Dispatcher);
         Lister = new(cluster, Reads.ReadListedAsync);
         Next = new(cluster, replica, Lister, Reads.ReadListedAsync);

@@ -63,7 +63,7 @@ public sealed class NodeStore : INodeStore
     }
 
     public ValueTask<Outcome> ChangeAsync(Key key, Change change, CancellationToken cancellationToken) =>
-        ChangeAsync(key, change, UnixTime.None, cancellationToken);
+        ChangeAsync(key, change, Arrival.Now(_cluster.Time), cancellationToken);
 
     /// <summary>
     /// Applies one change of a key. <see cref="ChangeDispatcher"/> sends the change to the key's owner, where
@@ -71,23 +71,22 @@ public sealed class NodeStore : INodeStore
     /// result: it recognizes retries, checks the condition and computes the new entry.
     /// </summary>
     public async ValueTask<Outcome> ChangeAsync(
-        Key key, Change change, UnixTime deadline, CancellationToken cancellationToken)
+        Key key, Change change, Arrival arrival, CancellationToken cancellationToken)
     {
         var start = Metrics?.Start() ?? 0;
         Outcome? result = null;
         _gate.Enter();
         try
         {
-            if (DeadlineBy(deadline) is not { } end) return result = Refusals.TooLate;
-            if (_gate.MustFinishClear) change = change.After(await _gate.WaitForClearAsync(end));
+            if (DeadlineBy(arrival.Deadline) is not { } end) return result = Refusals.TooLate;
+            if (_gate.MustFinishClear) await _gate.WaitForClearAsync(end);
             if (RefusalOfWrite(end) is { } refusal) return result = refusal;
+
+            // A retry says how long ago its first attempt was sent. Turn that age into a time (FirstSentAfter), with
+            // which Batch.Decide can tell whether the key would still remember that attempt (rule R60).
+            change = await _cluster.DateAsync(change, arrival, end);
             if (change.KeepsReceipt)
                 return result = await _parts.Receipts.ChangeAsync(key, change, end).WaitAsync(cancellationToken);
-
-            // A retry says how long ago its first attempt was sent. Turn that age into a time (FirstSentAfter) now,
-            // before queues and forwarding make it stale. Batch.Decide needs the time to tell whether the key would
-            // still remember that attempt (rule R60). RetryChecks has an example.
-            if (change.RepeatAge != TimeSpan.Zero) change = (await _cluster.DateRetriesAsync([change], end))[0];
             result = await _parts.Dispatcher.RunAsync(key, change, end).WaitAsync(cancellationToken);
             if (result is Outcome.Unknown { IsForgotten: true })
                 result = await _parts.Receipts.FindChangeAsync(key, change, end).WaitAsync(cancellationToken) ?? result;
@@ -100,26 +99,31 @@ public sealed class NodeStore : INodeStore
         }
     }
 
-    public async ValueTask NoteRetriesAsync(IEnumerable<Change> changes, CancellationToken cancellationToken)
+    public async ValueTask NoteRetriesAsync(
+        IEnumerable<Change> changes, Arrival arrival, CancellationToken cancellationToken)
     {
         if (_gate.WriteRefusal is not null) return;
-        var dated = await _cluster.DateRetriesAsync(changes, _cluster.Clock.Deadline);
+        await _cluster.WaitForClocksAsync(_cluster.Clock.Deadline);
+        Change[] dated = [.. changes.Select(change => _cluster.RetryLog.WithSentAfter(change, arrival))];
         await _parts.Dispatcher.NoteAsync(dated, _cluster.Clock.Deadline).AsTask().WaitAsync(cancellationToken);
     }
 
     public async ValueTask<Outcome> TransactAsync(
-        TransactionPlan plan, UnixTime deadline, CancellationToken cancellationToken)
+        TransactionPlan plan, Arrival arrival, CancellationToken cancellationToken)
     {
         var start = Metrics?.Start() ?? 0;
         Outcome? result = null;
         _gate.Enter();
         try
         {
-            if (DeadlineBy(deadline) is not { } end) return result = Refusals.TooLate;
+            if (DeadlineBy(arrival.Deadline) is not { } end) return result = Refusals.TooLate;
             if (plan.MayWrite.Count > 0)
             {
-                if (_gate.MustFinishClear) plan = plan.After(await _gate.WaitForClearAsync(end));
+                if (_gate.MustFinishClear) await _gate.WaitForClearAsync(end);
                 if (RefusalOfWrite(end) is { } refusal) return result = refusal;
+                if (await _cluster.DateAsync(plan, arrival, end) is not { } dated)
+                    return result = _cluster.Refusals.MostSpecific(KeyOperations.ClocksUnknown);
+                plan = dated;
                 if (plan.Identity.KeepsReceipt)
                     return result = await _parts.Receipts.TransactAsync(plan, end).WaitAsync(cancellationToken);
             }

@@ -132,7 +132,7 @@ public sealed class ScriptWorld
         {
             "read" => null,
             "delete" => OrleansKv.Change.Delete(id) with { Condition = condition ?? Condition.Exists },
-            "set" => new(id, Notation.Value(c.Word(3)), condition ?? Condition.Always, 0, print),
+            "set" => new(id, Notation.Value(c.Word(3)), condition ?? Condition.Always) { Fingerprint = print },
             "increment" => OrleansKv.Change.Increment(
                 id, long.Parse(c.Word(3)), condition ?? Condition.Always) with
             { Fingerprint = print },

@@ -36,29 +36,29 @@ public sealed class GuardedStore(INodeStore inner) : INodeStore
     }
 
     public async ValueTask<Outcome> ChangeAsync(
-        Key key, Change change, UnixTime deadline, CancellationToken cancellationToken)
+        Key key, Change change, Arrival arrival, CancellationToken cancellationToken)
     {
         if (BeforeNextChange is { } before)
         {
             BeforeNextChange = null;
             await before();
         }
-        if (Outage is not { } outage) return await inner.ChangeAsync(key, change, deadline, cancellationToken);
+        if (Outage is not { } outage) return await inner.ChangeAsync(key, change, arrival, cancellationToken);
         await outage(key, change);
         return new Outcome.NotApplied(Reason);
     }
 
     public ValueTask<Outcome> ChangeAsync(Key key, Change change, CancellationToken cancellationToken) =>
-        ChangeAsync(key, change, UnixTime.None, cancellationToken);
+        ChangeAsync(key, change, Arrival.Now(TimeProvider.System), cancellationToken);
 
     public ValueTask<SnapshotPage> ReadSnapshotAsync(
         string prefix, SnapshotCursor? cursor, int limit, CancellationToken cancellationToken, string? reader) =>
         inner.ReadSnapshotAsync(prefix, cursor, limit, cancellationToken, reader);
 
     public async ValueTask<Outcome> TransactAsync(
-        TransactionPlan plan, UnixTime deadline, CancellationToken cancellationToken)
+        TransactionPlan plan, Arrival arrival, CancellationToken cancellationToken)
     {
-        if (Outage is not { } outage) return await inner.TransactAsync(plan, deadline, cancellationToken);
+        if (Outage is not { } outage) return await inner.TransactAsync(plan, arrival, cancellationToken);
         await outage(plan.Keys[0], null);
         return new Outcome.NotApplied(Reason);
     }

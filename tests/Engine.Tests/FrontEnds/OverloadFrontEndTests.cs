@@ -56,7 +56,7 @@ public sealed class OverloadFrontEndTests(FrontEndNode node) : IDisposable
     public async Task A_node_without_free_memory_serves_a_large_membership_table(string frontEnd)
     {
         var table = new string('m', 30_000);
-        _others.Add(Admission.TryEnter(null)!);
+        _others.Add(Admission.TryEnter(Demand.Read)!);
         _others[0].Take(node.Engine.Options.MaxRequestBytes);
         await ClientOf(frontEnd).SetStringAsync($"cluster/{frontEnd}/members", table);
         Assert.Equal(table, await ClientOf(frontEnd).GetStringAsync($"cluster/{frontEnd}/members"));
@@ -84,8 +84,8 @@ public sealed class OverloadFrontEndTests(FrontEndNode node) : IDisposable
     {
         using var admission = new Admission(new() { MaxRequests = 64 }, TimeProvider.System);
         var client = new ClientId(null, "busy");
-        while (admission.TryEnter(0, client) is { } change) _others.Add(change);
-        using var read = admission.TryEnter(null, client);
+        while (admission.TryEnter(Demand.Write(0), client) is { } change) _others.Add(change);
+        using var read = admission.TryEnter(Demand.Read, client);
         Assert.Equal((64, true), (_others.Count, read is not null));
     }
 
@@ -109,7 +109,7 @@ public sealed class OverloadFrontEndTests(FrontEndNode node) : IDisposable
         await client.SetBytesAsync("large answer", new byte[900_000]);
         await Poll.UntilAsync("the node is idle", () => Admission.Bytes == 0);
         var refused = Admission.Refused;
-        _others.Add(Admission.TryEnter(null)!);
+        _others.Add(Admission.TryEnter(Demand.Read)!);
         _others[0].Take(node.Engine.Options.MaxRequestBytes);
         var get = client.TryGetAsync("large answer");
         await Poll.UntilAsync("the get is refused", () => Admission.Refused > refused);
@@ -124,7 +124,7 @@ public sealed class OverloadFrontEndTests(FrontEndNode node) : IDisposable
     private async Task FillAsync()
     {
         await Poll.UntilAsync("the node is idle", () => Admission.Requests.Count == 0);
-        while (Admission.TryEnter(null, new(null, $"{_others.Count}")) is { } room) _others.Add(room);
+        while (Admission.TryEnter(Demand.Read, new(null, $"{_others.Count}")) is { } room) _others.Add(room);
     }
 
     private void EndOverload() => _others.ForEach(room => room.Dispose());

@@ -31,7 +31,7 @@ public sealed class AbandonedRequestTests : IAsyncLifetime
     [Fact]
     public void A_reservation_that_has_ended_takes_nothing_and_returns_nothing_twice()
     {
-        var reservation = _engine.Admission.TryEnter(10)!;
+        var reservation = _engine.Admission.TryEnter(Demand.Write(10))!;
         reservation.Take(7);
         Assert.Equal(3, Held().Count);
         reservation.Dispose();
@@ -120,7 +120,7 @@ public sealed class AbandonedRequestTests : IAsyncLifetime
     /// <returns>False if it was canceled.</returns>
     private async Task<bool> RequestAsync(Func<Caller, Task> call)
     {
-        using var reservation = _engine.Admission.TryEnter(0)!;
+        using var reservation = _engine.Admission.TryEnter(Demand.Write(0))!;
         try
         {
             await call(new(Grant.Everything("the test"), new() { WaitsForRoom = true }) { Reservation = reservation });

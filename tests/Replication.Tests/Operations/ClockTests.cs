@@ -99,7 +99,7 @@ public sealed class ClockTests : IDisposable
         Assert.IsType<ReadResult.Absent>(await _operations.ReadByProposingAsync(K, _bench.Cluster.Clock.Deadline));
     }
 
-    private Change Lasting(string text, long ttl) => _bench.Set(text) with { Ttl = ttl };
+    private Change Lasting(string text, long ttl) => _bench.Set(text) with { TimeToLive = TimeSpan.FromMilliseconds(ttl) };
 
     private Change Increment() => Change.Increment(_bench.Cluster.Ids.Next(), 1);
 

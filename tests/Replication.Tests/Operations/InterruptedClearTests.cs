@@ -36,20 +36,21 @@ public sealed class InterruptedClearTests
         await Poll.UntilAsync("the gate has opened", () => !gate.AwaitsClear);
         gate.AwaitsClear = true;
 
-        var sending = SendAsync(a.Store, carrier, retry);
-        var onArrival = a.Cluster.RetryLog.WithSentAfter(retry).FirstSentAfter.Milliseconds;
+        var arrival = Arrival.Now(a.Cluster.Time);
+        var sending = SendAsync(a.Store, carrier, retry, arrival);
+        var onArrival = a.Cluster.RetryLog.WithSentAfter(retry, arrival).FirstSentAfter.Milliseconds;
         await sending.AsTask().Soon();
 
         var noted = a.Cluster.RetryLog.Last.FirstSentAfter(retry).Milliseconds;
         Assert.InRange(noted, Change.SentLongAgo.Milliseconds + 1, onArrival + Tolerance);
     }
 
-    private static ValueTask<Outcome> SendAsync(NodeStore store, Carrier carrier, Change retry)
+    private static ValueTask<Outcome> SendAsync(NodeStore store, Carrier carrier, Change retry, Arrival arrival)
     {
-        if (carrier == Carrier.Change) return store.ChangeAsync(K, retry, CancellationToken.None);
+        if (carrier == Carrier.Change) return store.ChangeAsync(K, retry, arrival, CancellationToken.None);
         var decision = new TransactionDecision([new(0, retry.Value)]);
         var plan = new TransactionPlan([K], new HashSet<int> { 0 }, (_, _) => new(decision));
-        plan = carrier == Carrier.Push ? plan with { Requests = [retry] } : plan with { Identity = retry };
-        return store.TransactAsync(plan, UnixTime.None, CancellationToken.None);
+        plan = carrier == Carrier.Push ? plan with { Requests = [(retry, arrival)] } : plan with { Identity = retry };
+        return store.TransactAsync(plan, arrival, CancellationToken.None);
     }
 }

@@ -108,7 +108,7 @@ public sealed class OperationTests : IDisposable
     {
         var given = OperationCases.Named(name);
         if (given.Before is { } value)
-            await ChangeAsync(Change.Set(_bench.Cluster.Ids.Next(), value) with { Ttl = ttl });
+            await ChangeAsync(Change.Set(_bench.Cluster.Ids.Next(), value) with { TimeToLive = TimeSpan.FromMilliseconds(ttl) });
         return (given, given.Spelling.Change with { Id = _bench.Cluster.Ids.Next() });
     }
 

@@ -23,8 +23,13 @@ public sealed class RepeatTimeTests
         for (var i = 0; i <= Limits.AppliedChanges; i++)
             await store.ChangeAsync(key, bench.Set("v"), group.Clock.Deadline);
         bench.Pass(quiet);
-        var repeat = bench.Set("v") with { Age = 1, SentAfter = isSaid ? group.StoreTime.Median.Earliest : 0 };
-        var result = await store.ChangeAsync(key, group.RetryLog.WithSentAfter(repeat), group.Clock.Deadline);
+        var repeat = bench.Set("v") with
+        {
+            RepeatAge = TimeSpan.FromMilliseconds(1),
+            FirstReceived = new(isSaid ? group.StoreTime.Median.Earliest : 0),
+        };
+        var dated = group.RetryLog.WithSentAfter(repeat, Arrival.Now(bench.Time));
+        var result = await store.ChangeAsync(key, dated, group.Clock.Deadline);
         Assert.Equal(isApplied, result is Outcome.Committed);
     }
 }

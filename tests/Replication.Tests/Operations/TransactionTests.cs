@@ -165,5 +165,5 @@ public sealed class TransactionTests
                 Identity = new(cluster[node].Ids.Next(), null, default),
                 MaxReadBytes = maxRead,
             },
-            UnixTime.None, default).AsTask().Soon();
+            Arrival.Now(TimeProvider.System), default).AsTask().Soon();
 }

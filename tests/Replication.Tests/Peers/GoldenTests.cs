@@ -48,7 +48,7 @@ public sealed class GoldenTests
             Forwarded + "0102" + "00" + "03AC02" + TimeHex + "EFBEADDE" + "00" + "00" + "01" + ValueHex
         },
         {
-            Forward(Change.Increment(new(ulong.MaxValue, 3), -65, Condition.Absent) with { Ttl = 300 }),
+            Forward(Change.Increment(new(ulong.MaxValue, 3), -65, Condition.Absent) with { TimeToLive = TimeSpan.FromMilliseconds(300) }),
             Forwarded + "FFFFFFFFFFFFFFFFFF0103" + "01" + "0200" + "00" + "00000000" + "8101" + "AC02" + "00"
         },
         {

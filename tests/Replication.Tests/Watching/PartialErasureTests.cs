@@ -65,7 +65,9 @@ public sealed class PartialErasureTests : IAsyncLifetime
         await AssertResyncAsync();
 
         Entry After(Entry start, int puts) => Batch.Apply(start, Enumerable.Range(0, puts).Select(_ =>
-            new Proposal(Change.Set(_cluster["A"].Ids.Next(), Value.FromText("2")) with { SentBy = 1 }, 0))).Entry;
+            new Proposal(
+                new ChangeAttempt(Change.Set(_cluster["A"].Ids.Next(), Value.FromText("2"))) { LastSentBy = new(1) },
+                0))).Entry;
     }
 
     private async Task AssertResyncAsync()

@@ -117,7 +117,7 @@ internal static class ErasingScenarios
         s.World.Loses = request => request is PeerRequest.Protocol { Request: Request.Prepare m } && m.Key == s.X;
         var owner = s.World.OwnerOf(s.X);
         var retry = s.Begin(s.World.Nodes.First(node => node != owner), host => host.Operations.Keys.ChangeAsync(
-            s.X, host.Cluster.RetryLog.WithSentAfter(increment with { Age = 100 }), host.Cluster.Clock.Deadline));
+            s.X, host.Cluster.RetryLog.WithSentAfter(increment.RetriedAfter(100), host.Arrive()), host.Cluster.Clock.Deadline));
         s.Until("the key is erased", () => s.World.Nodes.All(node => node.Disk.Content.Read(s.X)?.Entry is null));
         s.World.Loses = null;
         Expect(true, retry() is Outcome.Unknown { IsForgotten: true }, "the retry is forgotten");

@@ -52,8 +52,8 @@ internal sealed class SteadyLoad(ShellWorld world, ShellNode[] nodes)
     private void Session(Key key)
     {
         var ttl = Dice.Between(500, 8000);
-        Send(key, world.NewPut() with { Ttl = ttl });
-        if (Dice.Chance(0.2)) world.Loop.After(ttl / 2, () => Rewrite(key, world.NewPut() with { Ttl = ttl }));
+        Send(key, world.NewPut().Lasting(ttl));
+        if (Dice.Chance(0.2)) world.Loop.After(ttl / 2, () => Rewrite(key, world.NewPut().Lasting(ttl)));
         else if (Dice.Chance(0.2)) world.Loop.After(ttl + 300, () => _ask.Get(Dice.Pick(nodes), key, _ => { }));
     }
 
@@ -75,7 +75,7 @@ internal sealed class SteadyLoad(ShellWorld world, ShellNode[] nodes)
     {
         const int Age = 2000;
         world.Loop.After(Age / 2, () => Rewrite(key, world.NewPut()));
-        world.Loop.After(Age, () => _ask.Change(Dice.Pick(nodes), key, delete with { Age = Age }, _ => { }));
+        world.Loop.After(Age, () => _ask.Change(Dice.Pick(nodes), key, delete.RetriedAfter(Age), _ => { }));
     }
 
     private void Rewrite(Key key, Change put)

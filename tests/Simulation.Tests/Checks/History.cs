@@ -133,8 +133,8 @@ internal sealed class History(SimulatedWorld world)
         var revisions = same.Where(a => a.Ending == Ending.Committed).Select(a => a.Revision).Distinct().ToList();
         var unknown = same.Where(a => a is { Ending: Ending.Unknown, IsVoid: false }).Select(a => a.ToOperation());
         var effects = revisions.Select(revision => Applied(same, revision)).Concat(unknown);
-        if (same.Count(a => a.Change!.Age == 0) > 1) return effects.Concat(Forgotten(same));
-        if (same.DistinctBy(a => a.Change!.Age).Count() < same.Count) return effects;
+        if (same.Count(a => a.Change!.RepeatAge == TimeSpan.Zero) > 1) return effects.Concat(Forgotten(same));
+        if (same.DistinctBy(a => a.Change!.RepeatAge).Count() < same.Count) return effects;
         if (revisions is [var first, var second, ..])
             throw new Violation(same[0].Key, $"{same[0].Change!.Id} was acknowledged at {first} and at {second}");
         return effects.Take(1);

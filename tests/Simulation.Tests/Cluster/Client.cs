@@ -64,7 +64,7 @@ internal sealed class Client(World world, int number)
         if (world.Plan.IsOnValues)
         {
             var change = world.History.Values.Next(key, id, ++_value, condition);
-            return change.IsDelete ? change : change with { ExpiresAt = NewExpiry(world.Plan.ThinkTime) };
+            return change.IsDelete ? change : change with { Expiry = new(NewExpiry(world.Plan.ThinkTime)) };
         }
         if (world.Dice.Chance(world.Plan.Delete)) return Change.Delete(id, RevisionOf(condition));
         var expires = NewExpiry(400);

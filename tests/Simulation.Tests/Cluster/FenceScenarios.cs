@@ -11,7 +11,7 @@ internal static class FencedEpoch
     /// <returns>Null when the change is applied at most once.</returns>
     public static string? Check(int seed)
     {
-        var attempt = new ChangeAttempt(BusyKey.Put(seed)) { Fence = new(Counter: 100, Epoch: 2, Mark: new(1)) };
+        var attempt = BusyKey.Put(seed) with { Fence = new(Counter: 100, Epoch: 2, Mark: new(1)) };
         var first = Batch.Apply(Entry.Unwritten(1, 0), [new(attempt, long.MaxValue)]);
         var lookup = new OutcomeLookup(attempt.Change.Id, 0, attempt.Fence);
         var closed = Batch.Apply(Entry.Unwritten(2, first.Entry.Revision), [new(lookup, long.MaxValue)]);
@@ -31,7 +31,7 @@ internal static class SlowProposerClock
     /// <returns>Null when the entry shows that it may have dropped the change.</returns>
     public static string? Check(int seed)
     {
-        var attempt = new ChangeAttempt(BusyKey.Put(1)) { Fence = new(seed, 1, new(BusyKey.Time + 3_600_000)) };
+        var attempt = BusyKey.Put(1) with { Fence = new(seed, 1, new(BusyKey.Time + 3_600_000)) };
         var entry = BusyKey.After(Batch.Apply(Entry.Unwritten(1, 0), [new(attempt, long.MaxValue)]).Entry, 2, 16);
         if (entry is not { Revision: 17, Since: 1 }) return "the scenario has changed";
         return entry.Horizon.Covers(attempt.Fence.Mark) ? "a change that was applied counts as not applied" : null;
@@ -91,11 +91,11 @@ internal static class BusyKey
 
     public static readonly Key Key = Key.From("k");
 
-    public static Change Put(int number) =>
-        Change.Set(new(1, (ulong)number), Attempt.ValueOf(number)) with { SentBy = Time + number };
+    public static ChangeAttempt Put(int number) =>
+        new(Change.Set(new(1, (ulong)number), Attempt.ValueOf(number))) { LastSentBy = new(Time + number) };
 
     public static Entry After(Entry start, int first, int count) => Batch.Apply(
         start, Enumerable.Range(first, count).Select(number => new Proposal(Put(number), long.MaxValue))).Entry;
 
-    public static IdQuery Query(int number, Entry chosen) => new(Key, Put(number).Id, 0, new(Time), chosen.Horizon);
+    public static IdQuery Query(int number, Entry chosen) => new(Key, Put(number).Change.Id, 0, new(Time), chosen.Horizon);
 }

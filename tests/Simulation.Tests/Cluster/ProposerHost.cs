@@ -36,7 +36,7 @@ internal sealed class ProposerHost
 
     public int Pending => _proposer.Pending;
 
-    public void Submit(Change? change, long deadline, Action<Outcome, Entry?> done)
+    public void Submit(KeyCommand? change, long deadline, Action<Outcome, Entry?> done)
     {
         if (!_life.Voters.HasVote) // its boot number, so its terms, may be an earlier life's
         {

@@ -12,10 +12,11 @@ internal sealed class SimulatedStore(World world, Life life)
 {
     public void Change(Key key, Change change, long deadline, Action<Outcome> done)
     {
-        var timed = change with { AsOf = life.WallClock };
+        var timed = new ChangeAttempt(change) { ProposedAt = new(life.WallClock) };
         Propose(key, timed, deadline, (result, entry) =>
         {
-            if (result is Outcome.Overdue or Outcome.ConditionFailed && entry?.IsOverdue(timed.AsOf) is true)
+            if (result is Outcome.Overdue or Outcome.ConditionFailed
+                && entry?.IsOverdue(timed.ProposedAt.Milliseconds) is true)
                 Expire(key, entry, deadline, _ => Change(key, change, deadline, done));
             else if (result is Outcome.Overdue) Change(key, change, deadline, done);
             else done(result);
@@ -65,7 +66,7 @@ internal sealed class SimulatedStore(World world, Life life)
     }
 
     /// <summary>The key's grain, a second activation of it, or a proposer for this one request.</summary>
-    private void Propose(Key key, Change? change, long deadline, Action<Outcome, Entry?> done)
+    private void Propose(Key key, KeyCommand? change, long deadline, Action<Outcome, Entry?> done)
     {
         var owner = world.OwnerOf(key);
         var second = world.Dice.Chance(world.Plan.Duplicate);
@@ -81,7 +82,7 @@ internal sealed class SimulatedStore(World world, Life life)
     /// A call to a grain arrives at most once; what was sent is not carried out by another node as well.
     /// </summary>
     private void Forward(
-        NodeId owner, Key key, Change? change, long deadline, Action<Outcome, Entry?> done)
+        NodeId owner, Key key, KeyCommand? change, long deadline, Action<Outcome, Entry?> done)
     {
         var (isThere, isBack) = (false, false);
         world.Network.Send(life.Node.Id, owner, there =>

@@ -111,7 +111,7 @@ internal sealed class World : SimulatedWorld
 
     /// <summary>Here a single clock decides about expiry, so it only matters whether a value has one.</summary>
     public override TimeToLive? TimeToLiveOf(OrleansKv.Change change) =>
-        change.ExpiresAt == 0 ? null : new(0, ClockBounds.None);
+        change.Expiry.IsNone ? null : new(0, ClockBounds.None);
 
     public override void Shown(Key key, long revision, Value value) => Chosen.Shown(key, revision, value);
 

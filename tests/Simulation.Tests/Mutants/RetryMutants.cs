@@ -76,7 +76,7 @@ internal static class RetryMutants
             new(typeof(RetryLogCopy), "LookUp", "own.IsNone && !noted.IsNone &&", "own.Milliseconds < 0 &&"),
             ClockMutants.IgnoresTheNote),
         Wrong("a retry is dated before the clocks are measured again", "OneClockSteps",
-            new(typeof(ClockWait), "DateRetriesAsync", "await cluster.WaitForClocksAsync(deadline);", "")),
+            new(typeof(ClockWait), "DateAsync", "await cluster.WaitForClocksAsync(deadline);", "")),
         Wrong("a key that may not have been written proves a transaction", "AQuietKeyProvesATransaction",
             new(typeof(Transactions), "HasNotRun", "!MayFindNothing(step.Change!) &&", "")),
         Wrong("a key of one list proves the other", "AQuietKeyProvesATransaction",

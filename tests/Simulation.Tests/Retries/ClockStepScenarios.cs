@@ -53,11 +53,11 @@ internal static class ClockStepScenarios
         var first = Change.Increment(s.World.NewId(), 1);
         s.Do(s.A, async host =>
         {
-            await host.Store.NoteRetriesAsync([first with { Age = 100 }], default);
+            await host.Store.NoteRetriesAsync([first.RetriedAfter(100)], host.Arrive(), default);
             return true;
         });
         s.SetClocks(-Minute);
-        Expect(true, Send(first with { Age = 500 }) is Outcome.Committed, "the retry is applied");
+        Expect(true, Send(first.RetriedAfter(500)) is Outcome.Committed, "the retry is applied");
         s.Pass(21_000);
         s.DropIds(1);
         Expect(1, (Send(first) as Outcome.Committed)?.Revision, "the revision of the first attempt");

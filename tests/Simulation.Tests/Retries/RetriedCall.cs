@@ -37,14 +37,14 @@ internal sealed class RetriedCall
     public static RetriedCall Increment(string name) => Of(name, Counter, Change.Increment(default, 1));
 
     public static RetriedCall Of(string name, Key key, Change change) => new(name, async (frontEnd, id, hangUp) =>
-        TextOf((await frontEnd.Engine.ChangeAsync(Anyone, key, id.Identify(key, change), hangUp)).Value));
+        TextOf((await frontEnd.Engine.ChangeAsync(frontEnd.Caller, key, id.Identify(key, change), hangUp)).Value));
 
     /// <summary>Moves 1 from <see cref="Debit"/> to <see cref="Counter"/>.</summary>
     public static RetriedCall Transfer(string name) =>
         Of(name, new([], [new(Debit, Change.Increment(default, -1)), new(Counter, Change.Increment(default, 1))], []));
 
     public static RetriedCall Of(string name, TransactionRequest request) => new(name, async (frontEnd, id, hangUp) =>
-        (await frontEnd.Engine.TransactAsync(Anyone, request with { Idempotency = id }, _ => 0, hangUp)).Value
+        (await frontEnd.Engine.TransactAsync(frontEnd.Caller, request with { Idempotency = id }, _ => 0, hangUp)).Value
             is var ended
         && ended?.Result is Outcome.Committed
             ? $"done {string.Join(", ", ended.Results.Select(result => TextOf(result.Written)))}"
@@ -52,10 +52,10 @@ internal sealed class RetriedCall
 
     /// <summary>Pushes its name.</summary>
     public static RetriedCall Push(string name) => new(name, async (frontEnd, id, _) => TextOf((await frontEnd.Sequences
-        .PushAsync(Anyone, Queue, id.Identify(Queue, Change.Set(default, Value.FromText(name))))).Value));
+        .PushAsync(frontEnd.Caller, Queue, id.Identify(Queue, Change.Set(default, Value.FromText(name))))).Value));
 
     public static RetriedCall Take(string name) => new(name, async (frontEnd, id, hangUp) =>
-        await frontEnd.Engine.TakeAsync(Anyone, new(Queue.Text, null, 1), id, _ => 0, hangUp) switch
+        await frontEnd.Engine.TakeAsync(frontEnd.Caller, new(Queue.Text, null, 1), id, _ => 0, hangUp) switch
         {
             { Refusal: not null } => Refused,
             { Value: null } => "done",
@@ -94,6 +94,9 @@ internal sealed class RetriedCall
 
     private sealed record FrontEnd(StoreEngine Engine, SequenceWriter Sequences)
     {
+        /// <summary>The caller of a request that arrives now.</summary>
+        public Caller Caller => Anyone with { Arrival = Arrival.Now(Engine.Time) };
+
         public static FrontEnd Of(ReplicaHost host)
         {
             var engine = new StoreEngine(host.Store, host.Watches, host.Ids, new(), host.Cluster.StoreTime);

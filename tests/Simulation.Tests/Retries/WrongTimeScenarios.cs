@@ -107,8 +107,8 @@ internal static class WrongTimeScenarios
 
     private static void IdsAndClearsFollowTheirNotes(TransactionScript s)
     {
-        var change = Change.Increment(s.World.NewId(), 1) with { Age = 100 };
-        var transaction = new Change(s.World.NewId(), null, default) { Age = 100, Fingerprint = 1 };
+        var change = Change.Increment(s.World.NewId(), 1).RetriedAfter(100);
+        var transaction = new Change(s.World.NewId(), null, default) { RepeatAge = TimeSpan.FromMilliseconds(100), Fingerprint = 1 };
         s.Note(change, transaction);
         var date = s.ReadLog().LatestDate;
         s.StepTo(-Hour);
@@ -254,7 +254,7 @@ internal static class WrongTimeScenarios
             s.World.Cut(s.B.Id, s.C.Id);
             s.C.Start();
             s.Until("C knows two clocks", () => s.C.Host is { IsReady: true, Cluster.StoreTime.Median.IsKnown: true });
-            var put = Change.Set(s.World.NewId(), Attempt.ValueOf(1)) with { Ttl = 30_000 };
+            var put = Change.Set(s.World.NewId(), Attempt.ValueOf(1)).Lasting(30_000);
             return s.Begin(s.C, host => host.Operations.Keys.ChangeAsync(s.X, put, host.Cluster.Clock.Deadline));
         }
     }
@@ -328,7 +328,7 @@ internal static class WrongTimeScenarios
         Send(first);
         s.Pass(21_000);
         s.DropIds(1);
-        var retry = first with { Age = s.World.Now - sent, SentAfter = s.World.EarliestClock };
+        var retry = first.RetriedAfter(s.World.Now - sent) with { FirstReceived = new(s.World.EarliestClock) };
         s.Pass(3000); // in the network
         Expect(true, Send(retry) is Outcome.Unknown { IsForgotten: true }, "the retry is forgotten");
 
@@ -351,7 +351,7 @@ internal static class WrongTimeScenarios
     /// <summary>Has the node itself propose a value of X that lives for 30 seconds.</summary>
     private static Outcome Lease(this TransactionScript s, ShellNode node)
     {
-        var put = Change.Set(s.World.NewId(), Attempt.ValueOf(1)) with { Ttl = 30_000 };
+        var put = Change.Set(s.World.NewId(), Attempt.ValueOf(1)).Lasting(30_000);
         return s.Do(node, host => host.Operations.Keys.ChangeAsync(s.X, put, host.Cluster.Clock.Deadline));
     }
 
@@ -391,7 +391,7 @@ internal static class WrongTimeScenarios
 
     private static void Note(this TransactionScript s, params Change[] retries) => s.Do(s.A, async host =>
     {
-        await host.Store.NoteRetriesAsync(retries, default);
+        await host.Store.NoteRetriesAsync(retries, host.Arrive(), default);
         return true;
     });
 

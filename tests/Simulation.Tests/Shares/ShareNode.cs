@@ -82,7 +82,7 @@ internal sealed class ShareNode : ITermSource
     }
 
     /// <summary>By the key's proposer, or by a new one. The last one is then evicted, or lives on beside it.</summary>
-    public void Propose(Key key, Change? change)
+    public void Propose(Key key, KeyCommand? change)
     {
         if (_active.TryGetValue(key, out var known) && !_walk.Dice.Chance(_walk.Eviction))
         {

@@ -14,13 +14,13 @@ internal sealed class ShareProposer(ShareWalk walk, ShareNode node, Key key)
     public bool IsIdle => _proposer.IsIdle;
 
     /// <summary>Other steps of the walk may come between the claim and the read of the row.</summary>
-    public void Begin(Change? change)
+    public void Begin(KeyCommand? change)
     {
         var claim = node.Share?.TryClaim(key, node);
         walk.Later(() => Begin(change, claim, node.Read(key)));
     }
 
-    public void Submit(Change? change)
+    public void Submit(KeyCommand? change)
     {
         _proposer.Submit(new(change, walk.Now + 400), walk.Now);
         CarryOut();
@@ -35,7 +35,7 @@ internal sealed class ShareProposer(ShareWalk walk, ShareNode node, Key key)
         CarryOut();
     }
 
-    private void Begin(Change? change, ShareClaim? claim, Register? row)
+    private void Begin(KeyCommand? change, ShareClaim? claim, Register? row)
     {
         if (node.Boot != _boot) return;
         var configuration = node.Quorum.ConfigurationEpoch;

@@ -182,7 +182,7 @@ internal sealed class ShareWalk
         var isDeleted = Dice.Chance(_turns) ? node.Read(key)?.Entry is { IsTombstone: false } : Dice.Chance(0.5);
         var isSet = !isDeleted || Dice.Chance(_overwrites);
         var change = isSet ? Change.Set(id, Attempt.ValueOf((int)_ids)) : Change.Delete(id);
-        node.Propose(key, change with { SentBy = 1 + Now });
+        node.Propose(key, new ChangeAttempt(change) { LastSentBy = new(1 + Now) });
     }
 
     private void Clear()

@@ -66,7 +66,7 @@ internal static class RareScenarios
         foreach (var node in s.World.Nodes) node.Crash();
         s.Start([.. s.World.Nodes]);
         s.Pass(3000);
-        Send(first with { RepeatAge = TimeSpan.FromMilliseconds(100) });
+        Send(first.RetriedAfter(100));
         Expect("21", s.Get(s.X), "the sum");
 
         void Send(Change change) => s.Do(s.A, host => host.Store.ChangeAsync(s.X, change, default).AsTask());
@@ -76,7 +76,7 @@ internal static class RareScenarios
     private static void ACreateMeetsAnOverdueValue(TransactionScript s)
     {
         // Like an expiry, bulk changes bypass the key's grain, so the three operations keep their order.
-        var put = s.World.NewPut() with { ExpiresAt = 1, Options = ChangeOptions.Bulk };
+        var put = s.World.NewPut() with { Expiry = new(1), Options = ChangeOptions.Bulk };
         var create = s.World.NewPut() with { Condition = Condition.Absent, Options = ChangeOptions.Bulk };
         var result = s.Do(s.A, async host =>
         {
@@ -94,7 +94,7 @@ internal static class RareScenarios
     /// <summary>A slower clock could show the value again, unless its tombstone is chosen first (rule R25).</summary>
     private static void AReadMeetsAnOverdueValue(TransactionScript s)
     {
-        var put = s.World.NewPut() with { ExpiresAt = 1 };
+        var put = s.World.NewPut() with { Expiry = new(1) };
         s.Do(s.A, host => host.Store.ChangeAsync(s.X, put, default).AsTask());
         Expect(true, s.Read(s.X) is ReadResult.Absent, "the key is absent");
         Expect(true, s.Chosen(s.X).IsExpiry, "its expiry is chosen");

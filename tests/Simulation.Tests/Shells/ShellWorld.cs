@@ -167,9 +167,9 @@ internal sealed class ShellWorld : SimulatedWorld
     public override void Acknowledged(Key key, Change change, long revision) =>
         Witness.Acknowledged(key, change, revision);
 
-    public override TimeToLive? TimeToLiveOf(Change change) => change.ExpiresAt == 0
-        ? Plan.TimeToLiveOf(change.Ttl)
-        : new(0, Plan.Precision) { Until = TimeOf(change.ExpiresAt) };
+    public override TimeToLive? TimeToLiveOf(Change change) => change.Expiry.IsNone
+        ? Plan.TimeToLiveOf(change.TimeToLive.WholeMilliseconds())
+        : new(0, Plan.Precision) { Until = TimeOf(change.Expiry.Milliseconds) };
 
     public override void Shown(Key key, long revision, Value value) => Witness.Shown(key, revision, value);
 

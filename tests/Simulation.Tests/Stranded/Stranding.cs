@@ -59,7 +59,7 @@ internal static class Stranding
             Identity = new(stage.World.NewId(), null, default),
             MaxReadBytes = 1000,
         };
-        return host.Store.TransactAsync(plan, UnixTime.None, default).AsTask();
+        return host.Store.TransactAsync(plan, host.Arrive(), default).AsTask();
     }
 
     /// <summary>Cuts the links between two groups of nodes, in both directions.</summary>

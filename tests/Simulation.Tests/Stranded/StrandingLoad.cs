@@ -142,7 +142,7 @@ internal sealed class StrandingLoad(ShellWorld world)
     private void Write(ShellNode node, Key key, Change change, double shortLived)
     {
         var ttl = Dice.Chance(shortLived) ? Dice.Between(100, 1000) : Dice.Pick(0, LongLife);
-        _ask.Change(node, key, change.IsDelete ? change : change with { Ttl = ttl }, result =>
+        _ask.Change(node, key, change.IsDelete ? change : change.Lasting(ttl), result =>
         {
             if (result is Outcome.Committed committed) _revisions[key] = committed.Revision;
         });

@@ -47,7 +47,7 @@ public sealed class MemoryStore(TimeProvider clock) : IKeyValueStore
         if (BeforeChange?.Invoke(key) is { } scripted) return new(scripted);
         lock (_lock)
         {
-            var timed = change.WithExpiryFrom(clock.GetUtcNow().ToUnixTimeMilliseconds());
+            var timed = change.ExpiringFrom(new(clock.GetUtcNow().ToUnixTimeMilliseconds()));
             var before = Current(key);
             var batch = Batch.Apply(before, [new Proposal(timed, long.MaxValue)]);
             _entries[key] = batch.Entry;

@@ -9,10 +9,10 @@ public static class TestEngine
     public static StoreEngine Over(
         IKeyValueStore store, TimeProvider time, LimitOptions? limits = null, IWatchable? watches = null,
         ISystemStore? system = null, NodeLog? log = null, IHistoryStore? histories = null) => new(
-        new Adapter(store, histories), watches ?? new ScriptedWatch(), new(NodeId.Parse("A"), Guid.NewGuid()),
+        new Adapter(store, histories, time), watches ?? new ScriptedWatch(), new(NodeId.Parse("A"), Guid.NewGuid()),
         limits ?? new(), time, system, log?.CreateLogger(AuditLog.Category));
 
-    private sealed class Adapter(IKeyValueStore store, IHistoryStore? histories) : INodeStore
+    private sealed class Adapter(IKeyValueStore store, IHistoryStore? histories, TimeProvider time) : INodeStore
     {
         public IHistoryStore? Histories => histories;
 
@@ -25,10 +25,11 @@ public static class TestEngine
             store.ChangeAsync(key, change, cancellationToken);
 
         public ValueTask<Outcome> ChangeAsync(
-            Key key, Change change, UnixTime deadline, CancellationToken cancellationToken) =>
-            store.ChangeAsync(key, change, cancellationToken);
+            Key key, Change change, Arrival arrival, CancellationToken cancellationToken) =>
+            store.ChangeAsync(key, Aged(change, arrival), cancellationToken);
 
-        public ValueTask NoteRetriesAsync(IEnumerable<Change> changes, CancellationToken cancellationToken)
+        public ValueTask NoteRetriesAsync(
+            IEnumerable<Change> changes, Arrival arrival, CancellationToken cancellationToken)
         {
             if (store is ScriptedStore scripted)
                 foreach (var change in changes)
@@ -39,9 +40,9 @@ public static class TestEngine
         public TimeSpan Grace => TimeSpan.FromMinutes(10);
 
         public ValueTask<Outcome> TransactAsync(
-            TransactionPlan plan, UnixTime deadline, CancellationToken cancellationToken) =>
+            TransactionPlan plan, Arrival arrival, CancellationToken cancellationToken) =>
             (store as MemoryStore ?? (store as HookedStore)?.Inner)?.TransactAsync(plan)
-            ?? store.ChangeAsync(plan.Keys[0], plan.Identity, default);
+            ?? store.ChangeAsync(plan.Keys[0], Aged(plan.Identity, arrival), default);
 
         public ValueTask<Outcome> ClearAsync(long revisionFloor, CancellationToken cancellationToken) =>
             store.ClearAsync(revisionFloor, cancellationToken);
@@ -70,5 +71,8 @@ public static class TestEngine
 
         public ValueTask<Outcome> ClearEpochAsync(long epoch, CancellationToken cancellationToken) =>
             new(BeginClearAsync(cancellationToken));
+
+        /// <summary>The change with the age by which a node would date it.</summary>
+        private Change Aged(Change change, Arrival arrival) => change with { RepeatAge = arrival.AgeOf(change, time) };
     }
 }

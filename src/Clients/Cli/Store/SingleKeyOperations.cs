@@ -60,7 +60,8 @@ internal sealed class SingleKeyOperations(CommandContext context)
     public async Task UpdateAsync(StoreCommand.Update update, ServerChoice servers, CancellationToken cancellation)
     {
         var put = update.Put;
-        if (update.Untyped is null && put.Change.Ttl != 0)
+        var ttl = put.Change.TimeToLive.WholeMilliseconds();
+        if (update.Untyped is null && ttl != 0)
         {
             await WriteAsync(put, servers, cancellation);
             return;
@@ -71,8 +72,8 @@ internal sealed class SingleKeyOperations(CommandContext context)
             var change = OperationTable.Put.NewChange(
                 Condition.At(current.Revision!.Value),
                 update.Untyped is { } content ? WithTypeOf(current, content) : put.Change.Value,
-                ttl: put.Change.Ttl,
-                expiresAt: put.Change.Ttl == 0 ? current.ExpiresAt?.ToUnixTimeMilliseconds() ?? 0 : 0);
+                ttl: ttl,
+                expiresAt: ttl == 0 ? current.ExpiresAt?.ToUnixTimeMilliseconds() ?? 0 : 0);
             try
             {
                 await WriteAsync(put with { Change = change }, servers, cancellation);
@@ -229,8 +230,9 @@ internal sealed class SingleKeyOperations(CommandContext context)
         else context.Out.WriteLine(change.Operation.Returns switch
         {
             Returns.Number => result.Number?.ToString(CultureInfo.InvariantCulture),
-            Returns.Expiry when change.Ttl == 0 => $"never expires, revision {result.Revision}",
-            Returns.Expiry => $"expires in {Seconds.Text(change.Ttl / 1000.0)} s, revision {result.Revision}",
+            Returns.Expiry when change.TimeToLive == TimeSpan.Zero => $"never expires, revision {result.Revision}",
+            Returns.Expiry =>
+                $"expires in {Seconds.Text(change.TimeToLive.TotalSeconds)} s, revision {result.Revision}",
             _ => $"{(result.Created ? "created" : "replaced")}, revision {result.Revision}",
         });
     }

@@ -90,9 +90,9 @@ internal static class BatchRequest
 
     private static void WriteExpiry(Utf8JsonWriter json, Change change)
     {
-        if (change.ExpiresAt != 0)
-            ValueJson.WriteExpiry(json, DateTimeOffset.FromUnixTimeMilliseconds(change.ExpiresAt));
-        else if (change.Ttl != 0) json.WriteNumber("ttl"u8, change.Ttl / 1000.0);
+        var ttl = change.TimeToLive.WholeMilliseconds();
+        if (change.Expiry.Date is { } expiry) ValueJson.WriteExpiry(json, expiry);
+        else if (ttl != 0) json.WriteNumber("ttl"u8, ttl / 1000.0);
         else if (change.Operation.NeedsTtl) json.WriteNull("ttl"u8);
     }
 }

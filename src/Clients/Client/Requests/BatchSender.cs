@@ -37,7 +37,7 @@ internal sealed class BatchSender(Func<KvRequest, Task<RetryResult<KvReply>>> se
         else if (operations is [var only])
         {
             // Try a single-key request. It is smaller, because the value needs neither base64 nor escapes.
-            if (only.Change is { Value: { } value, ExpiresAt: 0 } && KeyRequests.FitsHeader(value.ContentType))
+            if (only.Change is { Value: { } value, Expiry.IsNone: true } && KeyRequests.FitsHeader(value.ContentType))
                 end = await send(KeyRequests.Change(only)).ConfigureAwait(false);
             ended(operations, AsBatch(end));
         }

@@ -29,16 +29,15 @@ internal static class KeyRequests
         var (key, change, operation) = (prepared.Key, prepared.Change!, prepared.Change!.Operation);
         var path = operation.Method == "POST" ? KeyAddress.ForPost(key, QueryOf(change)) : KeyAddress.Path(key);
         if (IsRawJson(change)) path = KeyAddress.With(path, "raw");
-        if (change.ExpiresAt != 0)
+        if (change.Expiry.Date is { UtcDateTime: var expiry })
         {
-            var expiry = DateTimeOffset.FromUnixTimeMilliseconds(change.ExpiresAt).UtcDateTime;
             path = KeyAddress.With(path, $"expiresAt={expiry:O}");
         }
         return new(HttpMethod.Parse(operation.Method), path)
         {
             Body = change.Value is { } value ? BodyOf(value) : (ReadOnlyMemory<byte>?)null,
             ContentType = change.Value?.ContentType,
-            Ttl = change.Ttl == 0 ? null : change.Ttl / 1000.0,
+            Ttl = change.TimeToLive == TimeSpan.Zero ? null : change.TimeToLive.WholeMilliseconds() / 1000.0,
             IfMatch = change.Condition switch
             {
                 { Kind: ConditionKind.Exists } => "*",
@@ -72,7 +71,7 @@ internal static class KeyRequests
 
     private static string QueryOf(Change change) => $"op={change.Operation.Name}"
         + (change.Operation.Has(Takes.By) ? string.Create(CultureInfo.InvariantCulture, $"&by={change.By}") : "")
-        + (change is { Operation.NeedsTtl: true, Ttl: 0 } ? "&ttl=none" : "");
+        + (change is { Operation.NeedsTtl: true, TimeToLive.Ticks: 0 } ? "&ttl=none" : "");
 
     /// <summary>Whether the value is sent without an envelope, which would lose the white space around it.</summary>
     private static bool IsRawJson(Change change) => change.Value is { } value && ValueJson.IsPadded(value);

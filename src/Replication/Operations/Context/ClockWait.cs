@@ -30,15 +30,29 @@ internal static class ClockWait
     }
 
     /// <summary>
-    /// Sets <see cref="Change.FirstSentAfter"/> of newly arrived retries from their ages (rule R60). It first waits
-    /// until the store's time is known, or every retry would count as very old just after this node's clock was set.
+    /// Sets <see cref="Change.FirstSentAfter"/> of a retry from its age (rule R60). It first waits until the store's
+    /// time is known, or every retry would count as very old just after this node's clock was set.
     /// </summary>
-    public static async ValueTask<Change[]> DateRetriesAsync(
-        this ClusterContext cluster, IEnumerable<Change> changes, Deadline deadline)
+    public static async ValueTask<Change> DateAsync(
+        this ClusterContext cluster, Change change, Arrival arrival, Deadline deadline)
     {
-        var arrived = cluster.Clock.Now;
+        if (change.RepeatAge == TimeSpan.Zero) return change;
         await cluster.WaitForClocksAsync(deadline);
-        var waited = TimeSpan.FromMilliseconds(cluster.Clock.Now - arrived);
-        return [.. changes.Select(change => cluster.RetryLog.WithSentAfter(change.After(waited)))];
+        return cluster.RetryLog.WithSentAfter(change, arrival);
+    }
+
+    /// <summary>Dates a transaction, and each of the requests that it combines.</summary>
+    /// <returns>Null if the store's time is not known in time.</returns>
+    public static async ValueTask<TransactionPlan?> DateAsync(
+        this ClusterContext cluster, TransactionPlan plan, Arrival arrival, Deadline deadline)
+    {
+        if (plan.Identity.RepeatAge == TimeSpan.Zero && plan.Requests.Count == 0) return plan;
+        if (await cluster.WaitForClocksAsync(deadline) is null) return null;
+        return plan with
+        {
+            Identity = cluster.RetryLog.WithSentAfter(plan.Identity, arrival),
+            Requests =
+                [.. plan.Requests.Select(one => one with { Change = cluster.RetryLog.WithSentAfter(one.Change, one.Arrival) })],
+        };
     }
 }

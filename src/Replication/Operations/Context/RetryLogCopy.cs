@@ -104,16 +104,16 @@ internal sealed class RetryLogCopy(
     /// (rule R60). A margin for network delay is subtracted, unless the client says when a node received the first
     /// attempt, and the age agrees with that.
     /// </summary>
-    public Change WithSentAfter(Change change)
+    public Change WithSentAfter(Change change, Arrival arrival)
     {
         if (change.RepeatAge == TimeSpan.Zero) return change;
-        var age = (change.RepeatAge + pauses.Stall).WholeMilliseconds() + AgeSlack;
+        var age = (arrival.AgeOf(change, storeTime) + pauses.Stall).WholeMilliseconds() + AgeSlack;
         var now = steps.EarliestWithoutDowntime(age);
 
         // The first attempt had been sent by this time. A later reported time of receipt is ignored: it may belong to a
         // duplicate that a proxy sent after the original was applied.
         var sentBy = now - (age - AgeSlack);
-        var reported = change.FirstSentAfter.Milliseconds;
+        var reported = change.FirstReceived.Milliseconds;
         var received = reported > sentBy + ClockSlack ? 0 : Math.Min(reported, sentBy);
 
         // After a clock jump forward, the computed time would be later than the time with which the first attempt was

@@ -46,13 +46,11 @@ internal sealed class Coordinator(
     public async Task<Outcome> RunAsync(TransactionPlan plan, Deadline deadline)
     {
         if (cluster.Refusals.NoVote is { } noVote) return noVote;
-        var arrived = cluster.Clock.Now;
         if (await cluster.WaitForClocksAsync(deadline) is not { } now)
             return cluster.Refusals.MostSpecific(KeyOperations.ClocksUnknown);
-        var stamp = new ChangeAttempt(Dated(plan.Identity)) { LastSentBy = new(now) };
-        if (plan.Requests.Count > 0) plan = plan with { Requests = [.. plan.Requests.Select(Dated)] };
+        var stamp = new ChangeAttempt(plan.Identity) { LastSentBy = new(now) };
         if (!plan.MayBeRetried) return await CarryOutAsync(plan, stamp, deadline);
-        var result = await NoteAsync([stamp.Change, .. plan.Requests], deadline)
+        var result = await NoteAsync([stamp.Change, .. plan.Requests.Select(one => one.Change)], deadline)
             ?? await CarryOutAsync(plan, stamp, deadline);
         // It cannot be applied now, but an earlier attempt may have been (rule R109).
         if (result is Outcome.InsufficientStorage or Outcome.NotApplied { Cause: Cause.RetryLogIsFull })
@@ -64,9 +62,6 @@ internal sealed class Coordinator(
         if (result is Outcome.TooLong { Cause: not Cause.TooMuchWritten } && stamp.Change.Fingerprint != 0)
             return await _instant.FindEarlierAsync(plan, stamp, deadline) ?? result;
         return result;
-
-        Change Dated(Change request) =>
-            cluster.RetryLog.WithSentAfter(request.After(TimeSpan.FromMilliseconds(cluster.Clock.Now - arrived)));
     }
 
     /// <summary>Records the retries among the requests in the retry log (rule R104).</summary>

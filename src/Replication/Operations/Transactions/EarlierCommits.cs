@@ -25,7 +25,7 @@ internal static class EarlierCommits
             return (cluster.Refusals.Unanswered, stamp);
         stamp = cluster.RetryLog.LookUp(log, stamp);
         if (plan.IsOneChange) return (await FindChangeAsync(cluster, plan, stamp, entries, deadline), stamp);
-        ChangeAttempt[] requests = [.. plan.Requests.Select(request => cluster.RetryLog.LookUp(log, new(request)))];
+        ChangeAttempt[] requests = [.. plan.Requests.Select(one => cluster.RetryLog.LookUp(log, new(one.Change)))];
         TransactionRules.MarkLosses(requests, entries, states);
         var earlier = TransactionRules.Earlier(plan, stamp, entries);
         var isDropped = earlier is null && stamp.Change.Fingerprint != 0

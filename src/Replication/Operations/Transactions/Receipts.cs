@@ -13,7 +13,7 @@ namespace OrleansKv.Replication.Operations.Transactions;
 /// the answer until it is erased, and every attempt locks it.
 /// </summary>
 internal sealed class Receipts(
-    ClusterContext cluster, Coordinator coordinator, ChangeDispatcher dispatcher, OwnerClient ownerClient)
+    Coordinator coordinator, ChangeDispatcher dispatcher, OwnerClient ownerClient)
 {
     /// <summary>Runs a transaction, or finds the answer to its earlier attempt.</summary>
     public Task<Outcome> TransactAsync(TransactionPlan plan, Deadline deadline)
@@ -48,7 +48,6 @@ internal sealed class Receipts(
     /// <summary>Applies a change of one key, or finds the answer to its earlier attempt.</summary>
     public async Task<Outcome> ChangeAsync(Key key, Change change, Deadline deadline)
     {
-        var began = cluster.Time.GetTimestamp();
         Outcome? decided = null;
         var plan = new TransactionPlan([key], new HashSet<int> { 0 }, (states, now) => new(Decide(states[0], now)))
         {
@@ -62,7 +61,7 @@ internal sealed class Receipts(
             Outcome.Committed { Value: { } answer } => Decode(answer),
             Outcome.Committed { Cause: not Cause.AnswerLost } => decided!,
             Outcome.InsufficientStorage when change.IsDelete =>
-                await DeleteOnFullDisksAsync(key, change.After(cluster.Time.GetElapsedTime(began)), deadline),
+                await DeleteOnFullDisksAsync(key, change, deadline),
             var other => other,
         };
 
@@ -107,7 +106,6 @@ internal sealed class Receipts(
     /// </summary>
     private async Task<Outcome> DeleteOnFullDisksAsync(Key key, Change delete, Deadline deadline)
     {
-        delete = (await cluster.DateRetriesAsync([delete], deadline))[0];
         var result = await dispatcher.RunAsync(key, delete, deadline);
         if (result is not Outcome.Committed) return result;
         var mark = new Change(delete.Id, null, default)

@@ -145,7 +145,7 @@ internal sealed class HistoryRun
     {
         var (put, delete) = (_world.NewPut(), Change.Delete(_world.NewId()));
         var take = judge == _keys[2] ? delete : delete with { Kind = ChangeKind.GetAndDelete };
-        var change = Dice.Pick(put, put, put, put, put with { Ttl = 600_000 }, put with { Ttl = 20 }, delete, take);
+        var change = Dice.Pick(put, put, put, put, put.Lasting(600_000), put.Lasting(20), delete, take);
         judge.Sent(change);
         if (await host.Store.ChangeAsync(judge.Key, change, default) is not Outcome.Committed done) return false;
         judge.Acknowledged(done.Revision);
@@ -167,7 +167,7 @@ internal sealed class HistoryRun
         {
             Identity = new(put.Id, null, default),
         };
-        if (await host.Store.TransactAsync(plan, UnixTime.None, default) is not Outcome.Committed) return false;
+        if (await host.Store.TransactAsync(plan, host.Arrive(), default) is not Outcome.Committed) return false;
         judge.Acknowledged(revision);
         return true;
     }

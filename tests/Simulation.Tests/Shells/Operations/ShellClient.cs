@@ -58,12 +58,12 @@ internal sealed class ShellClient(ShellWorld world, int number)
                 return;
             }
             if (!world.Plan.RetriesHaveAges) world.Witness.Retried(change);
-            else if (change.Age == 0) change = change with { SentAfter = _ask.Received };
+            else if (change.RepeatAge == TimeSpan.Zero) change = change with { FirstReceived = new(_ask.Received) };
             // Until no node works on it any more: what arrives late is the other way round.
             var pause = world.Plan.RetriesHaveAges ? _ask.Limit : 0;
             world.Loop.After(pause + world.Dice.Around(world.Plan.ThinkTime), () =>
             {
-                var again = world.Plan.RetriesHaveAges ? change with { Age = world.Loop.Now - since } : change;
+                var again = world.Plan.RetriesHaveAges ? change.RetriedAfter(world.Loop.Now - since) : change;
                 Try(key, again, attempts - 1, since);
             });
         });
@@ -126,8 +126,8 @@ internal sealed class ShellClient(ShellWorld world, int number)
     }
 
     private Change Expiring(Change change, long ttl) => ttl > 0 && world.Dice.Chance(world.Plan.AbsoluteExpiry)
-        ? change with { ExpiresAt = world.LatestClock + ttl }
-        : change with { Ttl = ttl };
+        ? change with { Expiry = new(world.LatestClock + ttl) }
+        : change.Lasting(ttl);
 
     private Change Build(OperationId id, Condition condition) => world.Dice.Chance(world.Plan.Touching)
         ? Change.Touch(id, 0, condition.Kind == ConditionKind.Revision ? condition.Revision : null)

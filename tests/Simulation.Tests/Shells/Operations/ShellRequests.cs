@@ -28,7 +28,7 @@ internal sealed class ShellRequests(ShellWorld world)
             received = host.Cluster.StoreTime.Median.Earliest;
             return isRouted
                 ? host.Store.ChangeAsync(key, change, CancellationToken.None).AsTask()
-                : host.Operations.Keys.ChangeAsync(key, host.Cluster.RetryLog.WithSentAfter(change),
+                : host.Operations.Keys.ChangeAsync(key, host.Cluster.RetryLog.WithSentAfter(change, host.Arrive()),
                     host.Cluster.Clock.Deadline);
         });
 

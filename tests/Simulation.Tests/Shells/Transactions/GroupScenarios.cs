@@ -54,7 +54,7 @@ internal static class GroupScenarios
         {
             try
             {
-                return await host.Store.TransactAsync(plan, UnixTime.None, default);
+                return await host.Store.TransactAsync(plan, host.Arrive(), default);
             }
             catch (FormatException)
             {
@@ -69,7 +69,7 @@ internal static class GroupScenarios
         var (before, plans) = (s.Put(s.X, 0), Enumerable.Range(0, 40).Select(_ => s.Increment()).ToArray());
         foreach (var result in s.Together(plans)) Expect(TransactionRules.Done, result, "a member");
         Expect("40", s.Get(s.X), "the sum");
-        var repeats = s.Together([.. plans.Select(plan => plan with { Identity = plan.Identity with { Age = 900 } })]);
+        var repeats = s.Together([.. plans.Select(plan => plan with { Identity = plan.Identity.RetriedAfter(900) })]);
         foreach (var (i, repeat) in repeats.Index())
             Expect(new(BitConverter.GetBytes(before + i + 1), Value.Binary), (repeat as Outcome.Committed)?.Value,
                 $"the receipt of member {i}");

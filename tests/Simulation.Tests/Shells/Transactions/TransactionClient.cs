@@ -50,7 +50,7 @@ internal sealed class TransactionClient(ShellWorld world, int number)
     private void Try(Shape shape, List<Transcribed> sent, long since, OperationId? id = null)
     {
         if (id is null) (id, since) = (world.NewId(), world.Now);
-        var identity = new Change(id.Value, null, default) { Fingerprint = 7, Age = world.Now - since };
+        var identity = new Change(id.Value, null, default) { Fingerprint = 7, RepeatAge = TimeSpan.FromMilliseconds(world.Now - since) };
         Transact(shape, sent, identity, result =>
         {
             if (result is Outcome.Unknown { IsForgotten: false } && sent.Count < 3
@@ -64,7 +64,7 @@ internal sealed class TransactionClient(ShellWorld world, int number)
     {
         var (request, receipt, states) = (History.Begin(), (byte)sent.Count, (IReadOnlyList<KeyState>)[]);
         sent.Add(request);
-        Ask(host => host.Store.TransactAsync(Varied(PlanFor(host)), UnixTime.None, default).AsTask(), Ended, then);
+        Ask(host => host.Store.TransactAsync(Varied(PlanFor(host)), host.Arrive(), default).AsTask(), Ended, then);
 
         TransactionPlan PlanFor(ReplicaHost host) => new(shape.Keys, shape.MayWrite, async (found, now) =>
         {
@@ -148,7 +148,7 @@ internal sealed class TransactionClient(ShellWorld world, int number)
         var condition = !isConditional ? Condition.Always
             : expected is null ? Condition.Absent
             : Condition.ValueEquals(expected);
-        var change = new Change(world.NewId(), value, condition) { Ttl = ttl };
+        var change = new Change(world.NewId(), value, condition) { TimeToLive = TimeSpan.FromMilliseconds(ttl) };
         Ask(host => host.Store.ChangeAsync(key, change, CancellationToken.None).AsTask(), result =>
         {
             if (result is Outcome.Committed done) History.Saw(key, done.Revision, _seen[key] = TextOf(value));

@@ -384,7 +384,7 @@ internal static class TransactionScenarios
         Expect<Outcome>(new Outcome.IdempotencyMismatch(), Write(s, s.A, 2, first with { Fingerprint = 8 }),
             "another");
         for (var i = 0; i < Limits.AppliedChanges; i++) s.Put(s.X, 10 + i);
-        var late = Write(s, s.B, 2, first with { Age = 500 });
+        var late = Write(s, s.B, 2, first.RetriedAfter(500));
         Expect(change.Value, (late as Outcome.Committed)?.Value, "the receipt of a late repeat");
     }
 

@@ -110,7 +110,7 @@ internal sealed class TransactionScript
     }
 
     public Func<Outcome> BeginPut(Key key, int? value, long ttl = 0) => Begin(A, host => host.Store.ChangeAsync(
-        key, new(World.NewId(), value is { } number ? Attempt.ValueOf(number) : null, default) { Ttl = ttl },
+        key, new(World.NewId(), value is { } number ? Attempt.ValueOf(number) : null, default) { TimeToLive = TimeSpan.FromMilliseconds(ttl) },
         CancellationToken.None).AsTask());
 
     /// <returns>Its revision.</returns>
@@ -144,7 +144,7 @@ internal sealed class TransactionScript
                 Identity = identity ?? new(World.NewId(), null, default),
                 IsOutdated = _ => isOutdated,
             },
-            UnixTime.None, default).AsTask());
+            host.Arrive(), default).AsTask());
 
     /// <summary>Opens an attempt that is played by hand.</summary>
     public SlotExecution Open(int slot = HandSlot)
