@@ -50,7 +50,7 @@ public static class GrainsHosting
         silo.Services.AddSingleton(view);
         silo.Services.AddSingleton(services =>
             new ActiveNodes(
-                services.GetRequiredService<IClusterMembershipService>(), host.Cluster.Self,
+                services.GetRequiredService<IClusterMembershipService>(), host.Self,
                 services.GetRequiredService<ILocalSiloDetails>(), store));
         silo.Services.AddSingleton<WatchPages>();
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(

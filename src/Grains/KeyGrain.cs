@@ -61,7 +61,7 @@ internal sealed class KeyGrain(ReplicaHost host, StoreEngine engine, IGrainFacto
     public void Propose(Local<ProposerCall> proposal)
     {
         if (proposal.Value is { } call) ActiveKey.Propose(call);
-        if (host.Owners.OwnerOf(ActiveKey.Key) != host.Cluster.Self) DeactivateOnIdle();
+        if (host.Owners.OwnerOf(ActiveKey.Key) != host.Self) DeactivateOnIdle();
     }
 
     public void Read(Local<IGrainRead> read)

@@ -26,7 +26,7 @@ public static class SiloReports
         var owners = host.Owners.Eligible.ToArray();
         return status with
         {
-            Process = status.Process! with { OwnedShare = ShareOf(host.Cluster.Self, NodeSet.Of(owners)) },
+            Process = status.Process! with { OwnedShare = ShareOf(host.Self, NodeSet.Of(owners)) },
             Owners = [.. owners.Select(owner => owner.ToString())],
             Nodes = [.. status.Nodes.Select(WithSilo)],
         };

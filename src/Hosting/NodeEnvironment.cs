@@ -56,7 +56,7 @@ public sealed class NodeEnvironment(NodeOptions options) : INodeEnvironment
     /// <param name="hasTokens">Whether clients need a token or a certificate of the cluster.</param>
     public static StoreEngine NewEngine(
         ReplicaHost replica, LimitOptions limits, ILogger? audit = null, bool hasTokens = false) => new(
-        replica.Store, replica.Watches, replica.Ids, limits, replica.Cluster.StoreTime,
+        replica.Store, replica.Watches, replica.Ids, limits, replica.StoreTime,
         hasTokens ? replica.SystemKeys : null, audit);
 
     IWriterThread INodeEnvironment.Thread(string name) => new WriterThread(name);

@@ -7,7 +7,7 @@ namespace OrleansKv.Replication;
 /// Checks whether the peers can reach a node that has just started. A node with a new address reaches its peers long
 /// before their DNS finds it. If another node stopped meanwhile, the remaining one would have no majority.
 /// </summary>
-public sealed class ArrivalCheck(ClusterContext cluster)
+public sealed class ArrivalCheck(ReplicaSet replicas, OperationClock clock)
 {
     /// <summary>
     /// The longest wait after the start, in milliseconds: twice the usual DNS TTL in Kubernetes. A link that stays
@@ -25,9 +25,9 @@ public sealed class ArrivalCheck(ClusterContext cluster)
     /// </summary>
     public NodeSet FindAwaited()
     {
-        if (_isOver || cluster.Clock.Now >= LongestWait) return default;
-        var awaited = cluster.Replicas.Where(
-            link => link.Node != cluster.Self && link.IsVoting && !Volatile.Read(ref _hasConnected[link.Node.Number]));
+        if (_isOver || clock.Now >= LongestWait) return default;
+        var awaited = replicas.Where(
+            link => link.Node != replicas.Self && link.IsVoting && !Volatile.Read(ref _hasConnected[link.Node.Number]));
         if (awaited.IsEmpty) _isOver = true;
         return awaited;
     }

@@ -1,6 +1,5 @@
 using System.Diagnostics.Metrics;
 using OrleansKv.Replication.Background;
-using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Transactions;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
@@ -20,25 +19,25 @@ public static class NodeMetrics
     /// Registers instruments for counts that the node keeps anyway. They are read only when metrics are collected.
     /// </summary>
     internal static void Observe(
-        Meter meter, ClusterContext cluster, Replica replica, WatchHub watches, PeerLinks links,
+        Meter meter, BaseServices services, Replica replica, WatchHub watches, PeerLinks links,
         Coordinator transactions)
     {
         meter.CreateObservableCounter(
-            "orleanskv.rounds", cluster.Rounds.Read, "{round}", "Round trips of this node to the replicas.");
+            "orleanskv.rounds", services.Rounds.Read, "{round}", "Round trips of this node to the replicas.");
         meter.CreateObservableCounter(
-            "orleanskv.reads", cluster.Rounds.ReadGets, "{get}",
+            "orleanskv.reads", services.Rounds.ReadGets, "{get}",
             "Linearizable gets that this node received, by whether the grain of the key answered.");
         meter.CreateObservableCounter(
-            "orleanskv.transaction.attempts", cluster.Transactions.ReadEnds, "{attempt}",
+            "orleanskv.transaction.attempts", services.Executions.ReadEnds, "{attempt}",
             "Attempts of this node at transactions that take locks.");
         meter.CreateObservableCounter(
-            "orleanskv.transaction.waits", () => cluster.Transactions.Waits, "{operation}",
+            "orleanskv.transaction.waits", () => services.Executions.Waits, "{operation}",
             "Operations that have waited at this node for the lock of a transaction.");
         meter.CreateObservableGauge(
-            "orleanskv.retries.noted", () => cluster.RetryLog.Count, "{change}",
+            "orleanskv.retries.noted", () => services.RetryLog.Count, "{change}",
             "Changes that clients have retried within five minutes, as far as this node has read the retry log.");
         meter.CreateObservableCounter(
-            "orleanskv.retries.refused", () => cluster.RetryLog.Refused, "{request}",
+            "orleanskv.retries.refused", () => services.RetryLog.Refused, "{request}",
             "Retries that this node has refused because the retry log was full.");
         meter.CreateObservableUpDownCounter<int>(
             "orleanskv.queue.length",
@@ -46,7 +45,7 @@ public static class NodeMetrics
             [
                 new(replica.Waiting, new KeyValuePair<string, object?>(Queue, "commits")),
                 new(replica.Rows.Reads.Count + replica.Scans.Count, new KeyValuePair<string, object?>(Queue, "reads")),
-                new(cluster.Waiting.Count, new KeyValuePair<string, object?>(Queue, "operations")),
+                new(services.Waiting.Count, new KeyValuePair<string, object?>(Queue, "operations")),
                 new(transactions.Queued, new KeyValuePair<string, object?>(Queue, "transactions")),
                 new(transactions.Slots.Users, new KeyValuePair<string, object?>(Queue, "slots")),
             ],

@@ -1,5 +1,6 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Background;
+using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Proposing;
@@ -11,8 +12,10 @@ namespace OrleansKv.Replication;
 
 /// <summary>Whether a replica can serve, and the status that it reports to clients and peers.</summary>
 internal sealed class ReplicaHealth(
-    ReplicaOptions options, IAcceptorStore disk, Voters voters, PeerLinks links, ClusterContext cluster,
-    CommitMonitor commits, Availability own, LocalProposers local, BackgroundWork background, INodeEnvironment machine)
+    ReplicaOptions options, IAcceptorStore disk, Voters voters, PeerLinks links, ReplicaSet replicas,
+    OperationClock clock, StoreTime storeTime, ClockSteps steps, Refusals refusals, PolicyCopy policyCopy,
+    RetryLogCopy retryLog, CommitMonitor commits, Availability own, LocalProposers local, BackgroundWork background,
+    INodeEnvironment machine)
 {
     /// <summary>
     /// Whether the rest of this node is still starting. Meanwhile, a change of the voters does not remove the nodes
@@ -24,16 +27,16 @@ internal sealed class ReplicaHealth(
 
     /// <summary>Whether this node and its reachable peers include a voting majority, and this node votes.</summary>
     public bool HasMajority =>
-        voters.HasVote && cluster.Replicas.Quorum.IsMet(cluster.Replicas.Where(link => link.IsVoting));
+        voters.HasVote && replicas.Quorum.IsMet(replicas.Where(link => link.IsVoting));
 
     /// <summary>This node's status, for the answer to a ping.</summary>
     public PeerStatus OwnStatus => new(
-        voters.HasVote, disk.LastChange, disk.Keys ?? disk.Count, background.DiskBytes, cluster.StoreTime.OwnUnixNow,
+        voters.HasVote, disk.LastChange, disk.Keys ?? disk.Count, background.DiskBytes, storeTime.OwnUnixNow,
         disk.State.Epoch, IsFull: disk.Room != DiskRoom.Ample, own.IsYielding)
     {
         IsFilling = own.IsFilling || IsAwaited,
         ActiveSilos = local.Grains?.ActiveSilos ?? default,
-        UsedPolicies = cluster.Policies.Last.Version,
+        UsedPolicies = policyCopy.Last.Version,
         Reconciled = disk.State.Reconciled,
     };
 
@@ -56,7 +59,7 @@ internal sealed class ReplicaHealth(
             var timeout = TimeSpan.FromMilliseconds(options.Timing.Round);
             var news = new PeerRequest.News(options.Node, OwnStatus);
             if (!link.TrySend(news, _ => known.TrySetResult(), timeout)) return;
-            await Task.WhenAny(KnownAsync(), cluster.Clock.PauseAsync(options.Timing.Round, cancellation));
+            await Task.WhenAny(KnownAsync(), clock.PauseAsync(options.Timing.Round, cancellation));
 
             // Wrap the task, or WhenAny would continue on the thread pool, which a simulated node does not have.
             async Task KnownAsync() => await known.Task;
@@ -100,7 +103,7 @@ internal sealed class ReplicaHealth(
             ExpiringAuthority = machine.ExpiringAuthority,
             FeatureLevel = disk.Level,
             StuckLock = background.StuckLock,
-            TimeStep = cluster.Steps.Last,
+            TimeStep = steps.Last,
             Voters = change.Current.IsEmpty ? null : NamesOf(change.Current),
             Change = change.Next.IsEmpty ? null : new(
                 NamesOf(change.Next), NamesOf(voters.Known!.NewDisks), change.Filling.IsEmpty ? "handover" : "filling",
@@ -109,12 +112,12 @@ internal sealed class ReplicaHealth(
             VotersConfirmed = change.IsConfirmed,
             ApplicationKeys = disk.ApplicationKeys,
         };
-        return status.OrProblem(ProblemCodes.DisksFull, cluster.Refusals.NoRoom?.Reason)
+        return status.OrProblem(ProblemCodes.DisksFull, refusals.NoRoom?.Reason)
             .OrProblem(ProblemCodes.VoterChangeWaiting, Waiting(change))
             .OrProblem(ProblemCodes.OlderNodes, background.Levels.Problem)
             .OrProblem(ProblemCodes.NoAddress, Unlisted)
             .OrProblem(ProblemCodes.ReplicasDiffer, background.Verifier.Alarm)
-            .OrProblem(ProblemCodes.ManyRetries, cluster.RetryLog.Problem)
+            .OrProblem(ProblemCodes.ManyRetries, retryLog.Problem)
             .OrProblem(ProblemCodes.LoopFailed, background.Loops.Problem);
     }
 
@@ -145,7 +148,7 @@ internal sealed class ReplicaHealth(
         var names = configuration.Current == configuration.Target
             ? configuration.Names
             : $"both {configuration.Current} and {configuration.Target}";
-        if (!cluster.Replicas.Quorum.IsMet(cluster.Replicas.Where(link => link.IsReachable).With(node)))
+        if (!replicas.Quorum.IsMet(replicas.Where(link => link.IsReachable).With(node)))
             return (ProblemCodes.NoMajority,
                 $"{node} does not reach a majority of {names}{(Unlisted is { } missing ? $": {missing}" : "")}");
         return voters.HasVote
@@ -163,7 +166,7 @@ internal sealed class ReplicaHealth(
             : voters.CheckObstacle;
     }
 
-    private string? Unlisted => cluster.Replicas.Quorum.Members - voters.Listed is { IsEmpty: false } missing
+    private string? Unlisted => replicas.Quorum.Members - voters.Listed is { IsEmpty: false } missing
         ? $"the list of nodes has no address for the voter {missing}"
         : null;
 
@@ -176,7 +179,7 @@ internal sealed class ReplicaHealth(
     {
         var status = node == options.Node ? Self() : Peer(node);
         var isRunning = status.State is "self" or "up" or "suspected";
-        return isRunning ? status with { Slow = cluster.Replicas.Verdict.Reasons.GetValueOrDefault(node) } : status;
+        return isRunning ? status with { Slow = replicas.Verdict.Reasons.GetValueOrDefault(node) } : status;
     }
 
     private NodeStatus Self() => new(

@@ -60,47 +60,61 @@ public sealed class ReplicaHost : IAsyncDisposable
             machine.Local(new LocalLink(options.Node, Replica, () => _voters.HasVote)),
             (node, peer) => new(node, peer, machine.Transport(node, peer), _voters, options.Timing, time, log, shifts)
             {
-                ClockMeasured = () => Cluster?.Agreement.Observe(),
+                ClockMeasured = () => Services?.Agreement.Observe(),
                 SpeedReported = () => _background?.SlowNodes.UpdateVerdict(),
             });
         _links.Set(options.Nodes.Select(node => KeyValuePair.Create(node.Key, node.Value.Peer)));
         var terms = new NodeTerms(options.Node, disk, _voters);
-        Cluster = new(
-            _voters, _links, terms, Ids, options.Timing, time, seed, new(options.ParkedTerms), Replica.DroppedIds)
-        {
-            ReportFailure = Loops.Report,
-        };
-        Cluster.Steps.Restore(machine.ClockMemory?.Load());
+        var services = Services = new(
+            _voters, _links, terms, Ids, new(time, options.Timing), seed, new(options.ParkedTerms), Replica.DroppedIds,
+            Loops.Report);
+        services.Steps.Restore(machine.ClockMemory?.Load());
         // A folder that must not vote may belong to another node, so do not write to it.
-        _clockSaver = noVote is null && machine.ClockMemory is { } memory ? new(Cluster, memory) : null;
-        Proposers = new(Cluster, new(Cluster, Replica, options.ActiveKeyBytes))
+        _clockSaver = noVote is null
+            && machine.ClockMemory is { } memory ? new(services.Clock, services.Steps, memory) : null;
+        Proposers = new(
+            services.Clock,
+            new(services.Replicas, key => services.ProposerFactory.Create(key, Replica), options.ActiveKeyBytes))
         {
-            Budget = new(Cluster, Replica),
+            Budget = new(services.Clock, () => services.PolicyCopy.Last, Replica),
             Rows = Replica.Rows,
         };
-        var keys = new KeyOperations(Cluster, Proposers);
-        var maintenance = new KeyMaintenance(Cluster, keys, Proposers);
+        var keys = services.NewKeyOperations(Proposers);
+        var maintenance = new KeyMaintenance(
+            services.Replicas, services.Clock, services.StoreTime, services.ClockWait, services.Refusals, services.Ids,
+            services.ProposerFactory, services.Locks, services.PolicyReader, keys, Proposers);
         var pace = new CatchUpPace(options.CatchUpRecords, time, () => Replica.Served);
-        CatchUp = new(_links, Replica, maintenance, Cluster, _voters, pace);
+        CatchUp = new(_links, Replica, maintenance, services.Replicas, services.Terms, services.Clock, _voters, pace);
         var availability = new Availability(_commits, CatchUp);
-        Owners = new(Cluster, _links, availability, Proposers);
-        Operations = new(Cluster, Replica, _links, Proposers, keys, maintenance, Owners);
-        Store = new(Cluster, Replica, Operations)
+        Owners = new(services.Role, services.Replicas, _links, availability, Proposers);
+        Operations = new(services, Replica, _links, Proposers, keys, maintenance, Owners);
+        Store = new(
+            services.Role, services.Replicas, services.Clock, services.StoreTime, services.Refusals,
+            services.RetryDates, Replica, Operations)
         {
-            Restores = new ClusterRestores(Cluster, Replica, Operations.Histories, () => _voters.Known?.ClusterId),
+            Restores = new ClusterRestores(
+                services.Clock, services.Refusals, services.PolicyCopy, services.PolicyReader, Replica,
+                Operations.Histories, () => _voters.Known?.ClusterId),
         };
-        SystemKeys = new(Cluster, Replica, keys);
-        Watches = new(Replica, Operations, Cluster, () => CatchUp.IsFilling ? null : _voters.Voting, IsStalled);
+        Watches = new(
+            Replica, keys, Operations.Lister, services.Replicas, services.Terms, services.Clock, services.StoreTime,
+            services.Steps, services.Locks, services.PolicyCopy, () => CatchUp.IsFilling ? null : _voters.Voting,
+            IsStalled);
         _voters.VoteLost += Watches.Interrupt;
         _voters.Switched += OnSwitched;
         _background = new(
-            options, Replica, _voters, _links, Cluster, Operations, CatchUp, Watches, _commits, Loops, log,
+            options, Replica, _voters, _links, services, Operations, CatchUp, Watches, _commits, Loops, log,
             machine.SampleSaturation, _stop.Token);
-        _health = new(options, disk, _voters, _links, Cluster, _commits, availability, Proposers, _background, machine);
-        _changes = new(Cluster, _voters, _links, _background.Driver.Succession);
-        Arrival = new(Cluster);
+        _health = new(
+            options, disk, _voters, _links, services.Replicas, services.Clock, services.StoreTime, services.Steps,
+            services.Refusals, services.PolicyCopy, services.RetryLog, _commits, availability, Proposers, _background,
+            machine);
+        _changes = new(
+            services.Role, services.Replicas, services.Clock, services.Pauses, _voters, _links,
+            _background.Driver.Succession);
+        Arrival = new(services.Replicas, services.Clock);
         Local = new(
-            _voters, Replica, Operations, Cluster.Transactions, _health, _background, _changes, Arrival,
+            _voters, Replica, Operations, services.Executions, _health, _background, _changes, Arrival,
             new(options.Node, time, log));
         _machine = machine;
         _server = machine.Server(Local, logs);
@@ -115,7 +129,15 @@ public sealed class ReplicaHost : IAsyncDisposable
 
     public Replica Replica { get; }
 
-    public ClusterContext Cluster { get; }
+    public NodeId Self => Services.Self;
+
+    public ReplicaSet Replicas => Services.Replicas;
+
+    public StoreTime StoreTime => Services.StoreTime;
+
+    public PauseDetector Pauses => Services.Pauses;
+
+    public OperationClock Clock => Services.Clock;
 
     public LoopRunner Loops { get; }
 
@@ -126,7 +148,7 @@ public sealed class ReplicaHost : IAsyncDisposable
     /// <summary>This node's proposers, to which a silo attaches its key grains.</summary>
     public LocalProposers Proposers { get; }
 
-    public SystemKeys SystemKeys { get; }
+    public SystemKeys SystemKeys => Operations.SystemKeys;
 
     public ArrivalCheck Arrival { get; }
 
@@ -153,7 +175,7 @@ public sealed class ReplicaHost : IAsyncDisposable
     public VoterStatus Voters => _background.Driver.Status;
 
     /// <summary>The old and the new voters; before a cluster is known, the nodes of the cluster file. Cheap.</summary>
-    public NodeSet Members => Cluster.Replicas.Quorum.Members;
+    public NodeSet Members => Replicas.Quorum.Members;
 
     /// <summary>Whether this node was removed from the voters. The disk remembers that across restarts.</summary>
     public bool IsRemoved => _voters.Standing == Standing.Removed;
@@ -167,6 +189,8 @@ public sealed class ReplicaHost : IAsyncDisposable
 
     /// <summary>The driver of voter changes, exposed for tests.</summary>
     internal VoterChangeDriver Driver => _background.Driver;
+
+    internal BaseServices Services { get; }
 
     internal CatchUpService CatchUp { get; }
 
@@ -186,16 +210,16 @@ public sealed class ReplicaHost : IAsyncDisposable
     {
         var meter = meters.Create(NodeMetrics.MeterName);
         var commits = new CommitMetrics(meter);
-        Store.Metrics = new(meter, Cluster.Time);
+        Store.Metrics = new(meter, Clock.Time);
         _commits.Metrics = commits;
-        NodeMetrics.Observe(meter, Cluster, Replica, Watches, _links, Operations.Transactions);
+        NodeMetrics.Observe(meter, Services, Replica, Watches, _links, Operations.Transactions);
         NodeMetrics.Observe(meter, _background);
         if (Replica.Store is RocksStore store)
         {
             store.Synced = commits.Synced;
             NodeMetrics.Observe(meter, store, () => _background.Scrubber?.Tombstones);
         }
-        _ = new StatusMetrics(meter, view, Cluster.Time);
+        _ = new StatusMetrics(meter, view, Clock.Time);
     }
 
     /// <exception cref="StartException">The node cannot listen on the peer port.</exception>
@@ -216,10 +240,10 @@ public sealed class ReplicaHost : IAsyncDisposable
     public string? SetNodes(IReadOnlyDictionary<NodeId, (string Http, string Peer)> nodes)
     {
         var dropped = _voters.Listed - NodeSet.Of(nodes.Keys);
-        if (dropped.Contains(Cluster.Self)) return $"it leaves out {Cluster.Self}, which is this node";
+        if (dropped.Contains(Self)) return $"it leaves out {Self}, which is this node";
 
         // A node that died while it was being added may be dropped, or two voters could wait for it forever (rule R41).
-        var quorum = Cluster.Replicas.Quorum;
+        var quorum = Replicas.Quorum;
         var needed = quorum.Old.Names | quorum.Members.Where(node => _links.Find(node)?.Connection.HasGreeted == true);
         if (_voters.Known is not null && (dropped & needed) is { IsEmpty: false } voters)
             return $"it leaves out the voter {voters}: remove a node from the cluster first, then from the list";
@@ -272,10 +296,10 @@ public sealed class ReplicaHost : IAsyncDisposable
         _stop.Dispose();
     }
 
-    private bool HasNoMajorityRoom() => Cluster.Refusals.NoRoom is not null;
+    private bool HasNoMajorityRoom() => Services.Refusals.NoRoom is not null;
 
     private bool IsStalled() => !_health.HasMajority || _commits.HangsFor is not null
-        || Replica.Rows.Reads.LongestRunning.TotalMilliseconds >= Cluster.Timing.Suspicion;
+        || Replica.Rows.Reads.LongestRunning.TotalMilliseconds >= Clock.Timing.Suspicion;
 
     private void OnSwitched()
     {

@@ -37,9 +37,9 @@ internal static class RedisPort
             && (address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any));
         var name = listensEverywhere ? new ListenAddress("http", self.Http).Host : redis.Host;
         var hosting = new RedisHosting(
-            () => host.Cluster.StoreTime is { Median: { IsKnown: true } clock }
+            () => host.StoreTime is { Median: { IsKnown: true } clock }
                 ? clock.Latest
-                : host.Cluster.StoreTime.OwnUnixNow,
+                : host.StoreTime.OwnUnixNow,
             ConnectionLimit.ActivityOf)
         {
             Address = new(name.Trim('[', ']'), redis.Port),

@@ -45,7 +45,7 @@ internal static class SiloFactory
         builder.UseOrleans(silo =>
         {
             Configure(silo, options, address);
-            UseStoreTime(silo.Services, replica.Cluster.StoreTime);
+            UseStoreTime(silo.Services, replica.StoreTime);
             SiloPortGuard.LimitConnections(silo, closing);
             if (options.Certificates is { } certificates) silo.UseCertificates(certificates, engine.Access, replica);
             SiloPortGuard.Guard(silo);
@@ -56,7 +56,7 @@ internal static class SiloFactory
                 silo.UseAdoNetClustering(o =>
                     (o.Invariant, o.ConnectionString) = (membership.Invariant, membership.ConnectionString));
             silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(services => new JoinOrder(
-                options.Node, () => replica.Cluster.Replicas.Where(link => link.IsVoting),
+                options.Node, () => replica.Replicas.Where(link => link.IsVoting),
                 services.GetRequiredService<IMembershipTable>(), TimeProvider.System));
             silo.AddOrleansKvGrains(replica, engine, view, store);
         });

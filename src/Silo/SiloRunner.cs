@@ -232,7 +232,7 @@ internal sealed class SiloRunner(
         Log.SiloUp(_log, node.Node);
         using var serving = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
         var table = orleans.Services.GetRequiredService<IMembershipTable>();
-        var voters = new VoterWatch(node.Node, table, () => host.Cluster.Replicas.Quorum);
+        var voters = new VoterWatch(node.Node, table, () => host.Replicas.Quorum);
         var first = await Task.WhenAny(
             dead, WatchTable(orleans, serving.Token) ?? dead, voters.UntilRemovedAsync(time, serving.Token),
             address?.UntilMovedAsync(time, serving.Token) ?? dead);
@@ -263,7 +263,7 @@ internal sealed class SiloRunner(
     /// Whether the silo cannot record its departure, because the membership table is in the store and no majority is
     /// reachable.
     /// </summary>
-    private bool IsAlone => options!.Membership == MembershipOptions.Quorum && !host.Cluster.Replicas.ReachesMajority;
+    private bool IsAlone => options!.Membership == MembershipOptions.Quorum && !host.Replicas.ReachesMajority;
 
     private Task WaitAsync(TimeSpan pause) =>
         Task.Delay(pause, time, _stop.Token).ContinueWith(_ => { }, TaskScheduler.Default);

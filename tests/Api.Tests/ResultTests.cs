@@ -56,7 +56,8 @@ public sealed class ResultTests : ApiTest
         var change = _store.LastChange!;
         Assert.Equal(new Value("[1]"u8.ToArray(), "application/json"), change.Value);
         Assert.Equal(Condition.At(9), change.Condition);
-        Assert.Equal((1500, 0), (change.TimeToLive.WholeMilliseconds(), change.Expiry.Milliseconds)); // counted by the store, not by this node's clock
+        // The store counts the time to live, not this node's clock.
+        Assert.Equal((TimeSpan.FromSeconds(1.5), UnixTime.None), (change.TimeToLive, change.Expiry));
         Assert.Equal(1u, change.Id.High >> 63); // hashed from the idempotency key
         Assert.NotEqual(0u, change.Fingerprint);
         await DeleteAsync("/k");

@@ -26,7 +26,7 @@ public sealed class OverloadTests
         static TransactionPlan Put(TransactionScript s, Key key) =>
             new([key], new HashSet<int> { 0 }, async (_, _) =>
             {
-                await Task.Delay(TimeSpan.FromMilliseconds(400), s.A.Host!.Cluster.Time);
+                await Task.Delay(TimeSpan.FromMilliseconds(400), s.A.Host!.Clock.Time);
                 return new([new(0, Attempt.ValueOf(1))], default);
             })
             {
@@ -51,6 +51,6 @@ public sealed class OverloadTests
                 host.Store.TransactAsync(both, host.Arrive(), default).AsTask())));
             Assert.Contains(reads, read => read is Outcome.Committed);
             Assert.Contains(reads, read => read is Outcome.NotApplied { Cause: Cause.Overloaded });
-            Assert.Equal(0, s.A.Host!.Cluster.LargeReads.Count);
+            Assert.Equal(0, s.A.Host!.Services.LargeReads.Count);
         }));
 }

@@ -40,7 +40,7 @@ public sealed class WitnessTests
 
     private static void Send(TransactionScript s, ShellNode to, Request request) => s.A.Process!.Run(() =>
     {
-        var replicas = s.A.Host!.Cluster.Replicas;
+        var replicas = s.A.Host!.Replicas;
         var message = new PeerRequest.Protocol(request) { ConfigurationEpoch = replicas.Quorum.ConfigurationEpoch };
         replicas.LinksOf(replicas.Quorum).Single(link => link.Node == to.Id).Send(message, _ => { });
     });

@@ -49,7 +49,9 @@ public sealed record Change
     /// </summary>
     public TimeSpan RepeatAge { get; init; }
 
-    /// <summary>When a node received the first attempt, as it told the client; none if the client did not say.</summary>
+    /// <summary>
+    /// When a node received the first attempt, as it told the client; none if the client did not say.
+    /// </summary>
     internal UnixTime FirstReceived { get; init; }
 
     /// <summary>

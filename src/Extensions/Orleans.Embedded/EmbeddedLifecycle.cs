@@ -33,9 +33,9 @@ internal sealed class EmbeddedLifecycle(
 
     /// <summary>The nodes that are up, have a vote and are not stopping.</summary>
     private NodeSet RemainingVoters =>
-        node.Host.Cluster.Replicas.Where(link => link.IsVoting) - node.Host.Owners.Yielding;
+        node.Host.Replicas.Where(link => link.IsVoting) - node.Host.Owners.Yielding;
 
-    private bool IsDispensable => node.Host.Cluster.Replicas.Quorum.IsMet(RemainingVoters);
+    private bool IsDispensable => node.Host.Replicas.Quorum.IsMet(RemainingVoters);
 
     private SiloAddress Self => services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
 
@@ -103,11 +103,11 @@ internal sealed class EmbeddedLifecycle(
     /// </summary>
     private async Task DeactivateOthersAsync(CancellationToken cancellation)
     {
-        var (cluster, since) = (node.Host.Cluster, time.GetTimestamp());
+        var since = time.GetTimestamp();
         while (!RemainingVoters.IsEmpty && time.GetElapsedTime(since) < AnnounceTime)
             await Task.Delay(Pause, time, CancellationToken.None);
         var others = Others.Where(silo => silo.Status == SiloStatus.Active).Select(silo => silo.SiloAddress).ToArray();
-        if (RemainingVoters.IsEmpty && others.Length < cluster.Replicas.Links.Count(link => link.IsVoting))
+        if (RemainingVoters.IsEmpty && others.Length < node.Host.Replicas.Links.Count(link => link.IsVoting))
             return; // all are stopping
         if (others.Length == 0) return;
         var management = services.GetRequiredService<IGrainFactory>().GetGrain<IManagementGrain>(0);

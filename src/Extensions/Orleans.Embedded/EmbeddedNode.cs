@@ -89,7 +89,7 @@ internal sealed class EmbeddedNode(
     /// </summary>
     public bool IsStranded => siloStop.IsStoreGone;
 
-    public bool IsStalled => Host.Cluster.Pauses is { HasResumed: true } or { Stall.Ticks: > 0 };
+    public bool IsStalled => Host.Pauses is { HasResumed: true } or { Stall.Ticks: > 0 };
 
     public bool IsClosed => Volatile.Read(ref _disposed) != 0;
 
@@ -98,8 +98,8 @@ internal sealed class EmbeddedNode(
 
     /// <summary>Whether the replicas that have a vote and work are a majority, as far as this node knows.</summary>
     public bool HasMajority =>
-        Host.Cluster.Replicas.Quorum.IsMet(
-            Host.Cluster.Replicas.Where(link => link.IsVoting && !(HasFailed && link.Node == Host.Cluster.Self)));
+        Host.Replicas.Quorum.IsMet(
+            Host.Replicas.Where(link => link.IsVoting && !(HasFailed && link.Node == Host.Self)));
 
     /// <summary>
     /// The replica failure that stops the host; null if there is none, or the host is set to ignore failures.
@@ -299,7 +299,7 @@ internal sealed class EmbeddedNode(
             Fail(e);
             return;
         }
-        var entry = _options.EntryOf(Host.Cluster.Self);
+        var entry = _options.EntryOf(Host.Self);
         if (_options.Leaving.Contains(entry)) Log.Removed(_log, entry, Path.GetFullPath(DataFolder!));
         else Fail(new StartException(
             $"{entry} was removed from the store. Name it in Leaving, or replace it in Nodes with \"\". To add it "
@@ -314,7 +314,7 @@ internal sealed class EmbeddedNode(
         if (Host.IsReady) return null;
         if (Host.NoVoteReason is null) return Host.Status.Problem + Absent();
         return _options.ReplaceLostDisk
-            ? $"its disk is to be replaced. {await Host.ReplaceAsync(Host.Cluster.Self)}".TrimEnd(' ', '.')
+            ? $"its disk is to be replaced. {await Host.ReplaceAsync(Host.Self)}".TrimEnd(' ', '.')
             : $"{Host.Status.Problem}. If its disk is lost, start this silo once with the option ReplaceLostDisk and "
                 + "an empty folder";
     }
@@ -325,8 +325,8 @@ internal sealed class EmbeddedNode(
     /// </summary>
     private string Absent()
     {
-        var (voters, listed) = (Host.Cluster.Replicas.Quorum.Members, _options.NodesOf(_options.Nodes));
-        var absent = Host.Cluster.Replicas.Where(link => !link.IsAnswering && link.Node != Host.Cluster.Self) & listed;
+        var (voters, listed) = (Host.Replicas.Quorum.Members, _options.NodesOf(_options.Nodes));
+        var absent = Host.Replicas.Where(link => !link.IsAnswering && link.Node != Host.Self) & listed;
         return (absent.IsEmpty ? "" : $"; no answer from {_options.Describe(absent)}")
             + ((voters - listed).IsEmpty ? "" : $"; Nodes lacks {voters - listed}: to remove a node, keep it there "
                 + "and name it in Leaving");

@@ -56,7 +56,7 @@ internal sealed class RequestedVoterChange(
         _ => null,
     };
 
-    private NodeId Self => host.Cluster.Self;
+    private NodeId Self => host.Self;
 
     /// <summary>
     /// Keeps applying the requested change and logging its progress. Returns only when this node has been removed, and
@@ -106,7 +106,7 @@ internal sealed class RequestedVoterChange(
 
     private bool IsAbsent(NodeId node)
     {
-        if (host.Cluster.Replicas.Where(link => link.IsVoting).Contains(node)) _absentSince.Remove(node);
+        if (host.Replicas.Where(link => link.IsVoting).Contains(node)) _absentSince.Remove(node);
         else _absentSince.TryAdd(node, time.GetTimestamp());
         return _absentSince.TryGetValue(node, out var since) && time.GetElapsedTime(since) >= Absence;
     }

@@ -63,7 +63,7 @@ internal sealed class StoreEnd(
         var ports = await Task.WhenAll(nodes.Select(async other =>
             (other.Key, State: await ProbeAsync(other.Key, other.Value, cancellation))));
         var left = NodeSet.Of(ports.Where(port => !IsGone(port.Key, port.State)).Select(port => port.Key));
-        if (node.HasReplica) return !node.Host.Cluster.Replicas.Quorum.IsMet(left);
+        if (node.HasReplica) return !node.Host.Replicas.Quorum.IsMet(left);
         if (left.Count >= Quorum.MajorityOf(nodes.Count)) return false;
         // The Nodes option may be outdated, so also ask the nodes that the client has discovered.
         using var patience = new CancellationTokenSource(AskTime, time);
@@ -76,7 +76,7 @@ internal sealed class StoreEnd(
     /// </summary>
     private async Task<PortState> ProbeAsync(NodeId other, EndPoint address, CancellationToken cancellation) =>
         node.HasReplica
-        && node.Host.Cluster.Replicas.Links.FirstOrDefault(each => each.Node == other) is { IsReachable: true } link
+        && node.Host.Replicas.Links.FirstOrDefault(each => each.Node == other) is { IsReachable: true } link
             ? link.IsVoting ? PortState.Open : PortState.Refused
             : await Ports.ProbeAsync(address, cancellation);
 
@@ -84,7 +84,7 @@ internal sealed class StoreEnd(
     {
         if (port == PortState.Refused) _refusingSince.TryAdd(other, time.GetTimestamp());
         else _refusingSince.Remove(other);
-        if (node.HasReplica && other == node.Host.Cluster.Self) return node.HasFailed;
+        if (node.HasReplica && other == node.Host.Self) return node.HasFailed;
         if (node.HasReplica && port != PortState.Open && node.Host.HasLeft(other)) return true;
         return _refusingSince.TryGetValue(other, out var since) && time.GetElapsedTime(since) >= RestartTime;
     }

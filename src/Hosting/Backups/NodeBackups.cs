@@ -57,7 +57,7 @@ internal sealed class NodeBackups
     /// not hide that backups have stopped.
     /// </summary>
     private bool IsLastForgotten => _time.GetUtcNow() - Last > Forgotten
-        || Last?.ToUnixTimeMilliseconds() - _replica.Cluster.StoreTime.Median.Latest > Forgotten.TotalMilliseconds;
+        || Last?.ToUnixTimeMilliseconds() - _replica.StoreTime.Median.Latest > Forgotten.TotalMilliseconds;
 
     private DateTimeOffset? Last => Math.Max(Volatile.Read(ref _stored), Volatile.Read(ref _unsaved)) is > 0 and var at
         ? DateTimeOffset.FromUnixTimeMilliseconds(at)
@@ -93,7 +93,7 @@ internal sealed class NodeBackups
     {
         if (_replica is not { IsReady: true, ClusterId: { } cluster }) return Task.CompletedTask;
         // For a moment after this node's clock was set, the time of the store reads as 1970.
-        if (!_replica.Cluster.StoreTime.Median.IsKnown) return Task.CompletedTask;
+        if (!_replica.StoreTime.Median.IsKnown) return Task.CompletedTask;
         var place = 1 + Array.IndexOf(_replica.Members.ToArray(), _options.Node);
         var turn = TimeSpan.FromSeconds(place * Math.Min(0.5, _options.Backup.IntervalSeconds / 20.0));
         return schedule.TickAsync(cluster, () => Task.Delay(turn, _time, stop), stop);

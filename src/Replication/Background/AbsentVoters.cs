@@ -4,7 +4,7 @@ using OrleansKv.Replication.Operations.Context;
 namespace OrleansKv.Replication.Background;
 
 /// <summary>Finds the voters that this node has not reached for the suspicion time (rule R190).</summary>
-internal sealed class AbsentVoters(ClusterContext cluster)
+internal sealed class AbsentVoters(ReplicaSet replicas, OperationClock clock)
 {
     /// <summary>Whether each node, by its number, has sent a frame since the last call of <see cref="Find"/>.</summary>
     private readonly bool[] _isHeard = new bool[NodeId.Last + 1];
@@ -27,9 +27,9 @@ internal sealed class AbsentVoters(ClusterContext cluster)
     /// </summary>
     public NodeSet Find()
     {
-        var now = cluster.Clock.Now;
-        var quorum = cluster.Replicas.Quorum;
-        var reached = cluster.Replicas.Where(link => link.IsVoting);
+        var now = clock.Now;
+        var quorum = replicas.Quorum;
+        var reached = replicas.Where(link => link.IsVoting);
         foreach (var node in quorum.Members.ToArray())
         {
             // Without a majority, this node may be the one that is cut off, so the absence of others means nothing.
@@ -40,6 +40,6 @@ internal sealed class AbsentVoters(ClusterContext cluster)
         _unreached = (quorum.Members - reached).Where(node => IsLongAgo(_reachedAt[node.Number]));
         return _unreached.Where(node => !known.Contains(node) || IsLongAgo(_heardAt[node.Number]));
 
-        bool IsLongAgo(long time) => now - time >= cluster.Timing.Suspicion;
+        bool IsLongAgo(long time) => now - time >= clock.Timing.Suspicion;
     }
 }

@@ -3,9 +3,6 @@ using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Operations;
-using OrleansKv.Replication.Operations.Context;
-using OrleansKv.Replication.Operations.Proposing;
-using OrleansKv.Replication.Operations.Transactions;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
 using OrleansKv.Replication.SlowNodes;
@@ -28,7 +25,7 @@ internal sealed class BackgroundWork
     private readonly ILogger _log;
     private readonly Replica _replica;
     private readonly Voters _voters;
-    private readonly ClusterContext _cluster;
+    private readonly BaseServices _services;
     private readonly WatchHub _watches;
     private readonly CommitMonitor _commits;
     private readonly SharePreparer _sharePreparer;
@@ -38,55 +35,74 @@ internal sealed class BackgroundWork
     private readonly FileWatch? _files;
     private readonly Eraser _eraser;
     private readonly RowUpkeep _rows;
-    private readonly SlotPool _slots;
+    private readonly SlotCleaner _slotCleaner;
+    private readonly RunFinder _runFinder;
     private readonly RetryLogUpkeep _retries;
     private readonly CancellationToken _stop;
     private long _diskBytes;
 
     public BackgroundWork(
-        ReplicaOptions options, Replica replica, Voters voters, PeerLinks links, ClusterContext cluster,
+        ReplicaOptions options, Replica replica, Voters voters, PeerLinks links, BaseServices services,
         NodeOperations operations, CatchUpService catchUp, WatchHub watches, CommitMonitor commits, LoopRunner loops,
         ILogger log, Func<bool> sampleSaturation, CancellationToken stop)
     {
         _log = log;
         _replica = replica;
         _voters = voters;
-        _cluster = cluster;
+        _services = services;
         _watches = watches;
         _commits = commits;
         _stop = stop;
         Loops = loops;
-        Clocks = new(cluster.Self, cluster.StoreTime, log);
-        cluster.Steps.Stepped += Clocks.ReportStep;
+        Clocks = new(services.Self, services.StoreTime, log);
+        services.Steps.Stepped += Clocks.ReportStep;
         CatchUp = catchUp;
-        SlowNodes = new(cluster, links, replica, commits, () => catchUp.IsFilling, sampleSaturation, log);
-        _sharePreparer = new(cluster, replica.Store, links, CatchUp);
-        Absent = new(cluster);
-        _reconciler = new(cluster, replica, CatchUp, Absent, new(cluster, operations.Maintenance), log);
-        Driver = new(cluster, voters, links, replica, operations, CatchUp, log);
-        Levels = new(links, cluster, voters, log);
-        _retries = new(cluster, replica, log);
-        _slots = operations.Transactions.Slots;
-        _settler = new(cluster, voters, replica, operations.Gate);
+        SlowNodes = new(
+            services.Replicas, services.Clock, links, replica, commits, () => catchUp.IsFilling, sampleSaturation, log);
+        _sharePreparer = new(
+            services.Role, services.Replicas, services.Terms, services.Clock, services.OwnShare, replica.Store, links,
+            CatchUp);
+        Absent = new(services.Replicas, services.Clock);
+        var stranded = new StrandedRows(services.Replicas, operations.Maintenance);
+        _reconciler = new(
+            services.Role, services.Replicas, services.Terms, services.Clock, replica, CatchUp, Absent, stranded, log);
+        var succession = new Succession(
+            services.Replicas, services.Clock, services.Ids, services.ProposerFactory, voters, links, replica);
+        Driver = new(
+            services.Replicas, services.Terms, services.Clock, voters, links, replica, operations.Maintenance,
+            operations.Gate, succession, CatchUp, log);
+        Levels = new(links, services.Self, services.Clock, voters, log);
+        _retries = new(
+            services.Self, services.Role, services.Clock, services.Agreement, services.RetryLog,
+            services.RetryLogRounds, replica, log);
+        _settler = new(
+            services.Replicas, services.Terms, services.Clock, services.ProposerFactory, voters, replica,
+            operations.Gate);
         _settler.CheckForInterruptedClear();
-        _expirer = new(replica, operations.Maintenance, cluster)
+        _expirer = new(
+            replica, operations.Maintenance, services.Role, services.Replicas, services.Clock, services.StoreTime,
+            services.Steps, services.QuorumReader, services.PolicyCopy, services.RetryLog, services.Report)
         {
             IsBehind = () => !CatchUp.IsCurrent,
-            Yielding = () => operations.Owners.Yielding | cluster.Replicas.Unfit,
+            Yielding = () => operations.Owners.Yielding | services.Replicas.Unfit,
         };
         operations.Lister.FindOverdue = _expirer.FindOverdue;
         if (replica.Store is RocksStore rocks && options.ScrubBytes is > 0 and var rate)
-            Scrubber = new(rocks, cluster, rate, log, replica.Fail);
-        if (replica.Store is RocksStore onDisk) _files = new(onDisk, cluster, log);
+            Scrubber = new(rocks, services.Self, services.Clock, rate, log, replica.Fail);
+        if (replica.Store is RocksStore onDisk) _files = new(onDisk, services.Self, services.Clock, log);
         Verifier = new(
-            cluster, replica, operations.Maintenance, options.VerifyBytes, () => Scrubber?.Status.Progress is not null,
-            log, stop);
-        _eraser = new(replica.Store, new(cluster, operations.Maintenance), cluster)
+            services.Role, services.Replicas, services.Clock, services.Report, replica, operations.Maintenance,
+            options.VerifyBytes, () => Scrubber?.Status.Progress is not null, log, stop);
+        var tombstones = new TombstoneEraser(services.Replicas, services.Terms, operations.Maintenance);
+        _eraser = new(replica.Store, tombstones, services.Self, services.Terms, services.Clock)
         {
             // A full replica never catches up, and erasing may be what makes room.
             IsCatchingUp = () => CatchUp.IsFilling || (replica.Store.Room == DiskRoom.Ample && !CatchUp.IsCaughtUp),
         };
-        _rows = new(replica, _eraser, cluster, log);
+        _rows = new(replica, _eraser, services.Role, services.Replicas, services.Terms, services.Clock, log);
+        _slotCleaner = new(replica, operations.Transactions.Slots, services.Self, services.Role, services.Clock);
+        _runFinder = new(
+            replica, services.Role, services.Replicas, services.Terms, services.Clock, services.QuorumPages);
     }
 
     public LoopRunner Loops { get; }
@@ -166,12 +182,12 @@ internal sealed class BackgroundWork
         _rows.RunAsync(Loops, _stop),
         LoopAsync("expiring keys", _expirer.RunAsync),
         Scrubber is null ? Task.CompletedTask : LoopAsync("scrubbing its disk", Scrubber.RunAsync),
-        LoopAsync("cleaning up after transactions", new SlotCleaner(_replica, _slots, _cluster).RunAsync),
+        LoopAsync("cleaning up after transactions", _slotCleaner.RunAsync),
         LoopAsync("settling interrupted changes of the cluster's settings", _settler.RunAsync),
         _files is null ? Task.CompletedTask : LoopAsync("checking its files", _files.RunAsync),
         LoopAsync(
             "finding runs of deleted keys",
-            stop => new RunFinder(_replica, _cluster).RunAsync(() => _expirer.HasBacklog, stop)));
+            stop => _runFinder.RunAsync(() => _expirer.HasBacklog, stop)));
 
     private Task LoopAsync(string activity, Func<CancellationToken, Task> loop) =>
         Loops.RunAsync(activity, loop, _stop);
@@ -182,17 +198,17 @@ internal sealed class BackgroundWork
     /// </summary>
     private async Task AwaitMajorityAsync(Func<bool> hasMajority)
     {
-        var quietUntil = _cluster.Clock.Now + QuietTime;
+        var quietUntil = _services.Clock.Now + QuietTime;
         string? reported = null;
         while (!_stop.IsCancellationRequested && !_voters.IsServing)
         {
             if (hasMajority()) _voters.MarkServing();
-            if (_cluster.Clock.Now >= quietUntil && _voters.CheckObstacle is { } obstacle && obstacle != reported)
+            if (_services.Clock.Now >= quietUntil && _voters.CheckObstacle is { } obstacle && obstacle != reported)
             {
                 Log.VoteDelayed(_log, obstacle);
                 reported = obstacle;
             }
-            await _cluster.Clock.PauseAsync(_cluster.Timing.Ping, _stop);
+            await _services.Clock.PauseAsync(_services.Clock.Timing.Ping, _stop);
         }
     }
 
@@ -204,14 +220,14 @@ internal sealed class BackgroundWork
     {
         for (var storing = Task.CompletedTask; !_stop.IsCancellationRequested;)
         {
-            _cluster.Agreement.Observe(); // a single node gets no pongs
+            _services.Agreement.Observe(); // a single node gets no pongs
             MeasureStore();
-            await _cluster.Clock.PauseAsync(TickInterval, _stop);
+            await _services.Clock.PauseAsync(TickInterval, _stop);
             _commits.Report();
             _voters.Tick();
             CatchUp.Tick();
             _retries.Tick();
-            _cluster.RefreshPolicies();
+            _services.PolicyReader.Refresh();
             _replica.Snapshots.Tick();
             Clocks.Report();
             if (storing.IsCompleted) storing = StoreSeenAsync(); // on a disk that hangs it does not complete
@@ -226,8 +242,8 @@ internal sealed class BackgroundWork
     {
         while (!_stop.IsCancellationRequested)
         {
-            await _cluster.Clock.PauseAsync(TickInterval, _stop);
-            _cluster.Pauses.Tick();
+            await _services.Clock.PauseAsync(TickInterval, _stop);
+            _services.Pauses.Tick();
             _replica.Rows.Reads.Tick();
             _replica.Scans.Tick();
         }
@@ -238,7 +254,7 @@ internal sealed class BackgroundWork
     {
         while (!_stop.IsCancellationRequested)
         {
-            await _cluster.Clock.PauseAsync(TickInterval, _stop);
+            await _services.Clock.PauseAsync(TickInterval, _stop);
             _watches.Tick();
         }
     }

@@ -14,22 +14,23 @@ namespace OrleansKv.Replication.Background;
 /// one peer at a time, so that each record is fetched only once.
 /// </summary>
 internal sealed class CatchUpService(
-    PeerLinks links, Replica replica, KeyMaintenance store, ClusterContext cluster, Voters voters, CatchUpPace pace)
+    PeerLinks links, Replica replica, KeyMaintenance store, ReplicaSet replicas, ITermSource terms,
+    OperationClock clock, Voters voters, CatchUpPace pace)
 {
     private readonly PeerCatchUp?[] _peers = new PeerCatchUp?[NodeId.Last + 1];
     private readonly List<Task> _running = [];
-    private readonly FillRate _rate = new(cluster.Time);
+    private readonly FillRate _rate = new(clock.Time);
     private volatile bool _isFilled;
 
     /// <summary>
     /// Whether this replica has everything that its peers had stored one catch-up interval ago. Unreachable and slow
     /// peers are ignored.
     /// </summary>
-    public bool IsCaughtUp => HasCaughtUpWith(cluster.Replicas.Quorum.Members - cluster.Replicas.Avoided);
+    public bool IsCaughtUp => HasCaughtUpWith(replicas.Quorum.Members - replicas.Avoided);
 
     /// <summary>Whether this replica is caught up, and no pull in progress has a large backlog.</summary>
     public bool IsCurrent => IsCaughtUp
-        && !links.All.Any(link => For(link.Node) is { HasBacklog: true } && !cluster.Replicas.Avoids(link));
+        && !links.All.Any(link => For(link.Node) is { HasBacklog: true } && !replicas.Avoids(link));
 
     /// <inheritdoc cref="SortedCopy.PageRows"/>
     public int PageRows { get; set; } = Limits.PageKeys;
@@ -40,7 +41,7 @@ internal sealed class CatchUpService(
     /// ignored, since their reads may hang forever.
     /// </summary>
     public bool IsBehind =>
-        IsFilling || !HasCaughtUpWith(cluster.Replicas.Quorum.Old.Counted - cluster.Replicas.Avoided);
+        IsFilling || !HasCaughtUpWith(replicas.Quorum.Old.Counted - replicas.Avoided);
 
     /// <summary>Whether this replica has missed so little that a seal would cause few repairs.</summary>
     public bool MayBeSealed => IsCurrent && !IsBehind;
@@ -55,9 +56,9 @@ internal sealed class CatchUpService(
         get
         {
             if (_isFilled || voters.Voting is not { } configuration) return false;
-            var quorum = cluster.Replicas.Quorum;
-            var isNew = configuration.Find(cluster.Self) is { Joined: > 1 } && replica.Store.State.Seal.IsNone;
-            var voting = (cluster.Replicas.Where(link => link.IsVoting) - cluster.Replicas.Avoided)
+            var quorum = replicas.Quorum;
+            var isNew = configuration.Find(replicas.Self) is { Joined: > 1 } && replica.Store.State.Seal.IsNone;
+            var voting = (replicas.Where(link => link.IsVoting) - replicas.Avoided)
                 & quorum.Old.Counted;
             if (!isNew || (quorum.Old.HasMajority(voting) && IsUpToDateWith(voting))) _isFilled = true;
             return !_isFilled;
@@ -107,7 +108,7 @@ internal sealed class CatchUpService(
             if (voters.HasVote && voters.VotingDisk(link.Node) is { } disk)
             {
                 var peer = new PeerCatchUp(
-                    link, disk, () => StatusOf(link, disk), replica, store.RepairAsync, cluster, pace)
+                    link, disk, () => StatusOf(link, disk), replica, store.RepairAsync, replicas, terms, clock, pace)
                 {
                     HasTurn = () => HasTurn(link.Node),
                     IsPostponed = () => IsJoining(link.Node) && BeginsSorted(link) && replica.Store.IsMostlySorted,
@@ -126,7 +127,7 @@ internal sealed class CatchUpService(
                     Interlocked.CompareExchange(ref _peers[link.Node.Number], null, peer);
                 }
             }
-            await cluster.Clock.PauseAsync(cluster.Timing.Ping, cancellation);
+            await clock.PauseAsync(clock.Timing.Ping, cancellation);
         }
     }
 
@@ -152,13 +153,13 @@ internal sealed class CatchUpService(
     private bool HasTurn(NodeId peer)
     {
         if (!IsFilling) return true;
-        var old = cluster.Replicas.Quorum.Old.Counted;
-        var before = cluster.Replicas.Where(link => link.IsVoting && Rank(link.Node).CompareTo(Rank(peer)) < 0);
+        var old = replicas.Quorum.Old.Counted;
+        var before = replicas.Where(link => link.IsVoting && Rank(link.Node).CompareTo(Rank(peer)) < 0);
         return IsUpToDateWith(before & old);
 
         (bool, bool, int, NodeId) Rank(NodeId node) => (
-            !old.Contains(node), cluster.Replicas.Slow.Contains(node),
-            (node.Number + cluster.Self.Number) % old.Count, node);
+            !old.Contains(node), replicas.Slow.Contains(node),
+            (node.Number + replicas.Self.Number) % old.Count, node);
     }
 
     /// <summary>
@@ -174,14 +175,14 @@ internal sealed class CatchUpService(
     /// </summary>
     private bool BeginsSorted(PeerLink peer) => peer.IsConnected
         && voters.Configuration is { } known
-        && (known.Find(cluster.Self)?.Joined > 1 || known.Find(peer.Node)?.Joined > 1)
+        && (known.Find(replicas.Self)?.Joined > 1 || known.Find(peer.Node)?.Joined > 1)
         && (IsFilling || replica.Store.Room < DiskRoom.Full);
 
     private bool HasCaughtUpWith(NodeSet peers) =>
-        IsUpToDateWith(peers & cluster.Replicas.Where(link => link.IsReachable));
+        IsUpToDateWith(peers & replicas.Where(link => link.IsReachable));
 
     private bool IsUpToDateWith(NodeSet peers) =>
-        peers.Where(node => node != cluster.Self && For(node) is not { IsCaughtUp: true }).IsEmpty;
+        peers.Where(node => node != replicas.Self && For(node) is not { IsCaughtUp: true }).IsEmpty;
 
     /// <summary>
     /// Estimates how many of a peer's records this disk still lacks; null if unknown. Updates of keys that this disk

@@ -14,7 +14,7 @@ namespace OrleansKv.Replication.Background;
 /// <param name="request">The request for a replica's digest of all rows, with a seal if the caller needs one.</param>
 /// <param name="firstWindow">How many of a peer's past changes the first attempt considers.</param>
 internal sealed class CensusComparison(
-    Replica replica, ClusterContext cluster, PeerRequest.Heads request, int firstWindow)
+    Replica replica, ReplicaSet replicas, OperationClock clock, PeerRequest.Heads request, int firstWindow)
 {
     /// <summary>The most snapshots to try. Each attempt looks further back in the changes of the peers.</summary>
     private const int Attempts = 3;
@@ -79,7 +79,7 @@ internal sealed class CensusComparison(
     private async Task<Result> FollowAsync(
         IReplicaLink link, long lastChange, long window, Prediction prediction, CancellationToken cancellation)
     {
-        var pause = Math.Clamp(cluster.Timing.CatchUp / ProbesPerInterval, 1, MaxPauseMilliseconds);
+        var pause = Math.Clamp(clock.Timing.CatchUp / ProbesPerInterval, 1, MaxPauseMilliseconds);
         var since = Math.Max(0, lastChange - window);
         for (var probe = 0; probe < MaxProbes && !cancellation.IsCancellationRequested; probe++)
         {
@@ -91,7 +91,7 @@ internal sealed class CensusComparison(
             {
                 ConfigurationEpoch = request.ConfigurationEpoch,
             };
-            var replies = await Task.WhenAll(link.AskAsync(request, cluster), link.AskAsync(changes, cluster));
+            var replies = await Task.WhenAll(link.AskAsync(request, replicas), link.AskAsync(changes, replicas));
             if (replies is not [PeerReply.Heads reported, PeerReply.Changes page]) return Result.Unanswered;
             Interlocked.Add(ref _lookups, page.Keys.Count);
             if (await ReadCorrectionsAsync(prediction, page.Keys) is not { } corrections) return Result.Unanswered;
@@ -102,7 +102,7 @@ internal sealed class CensusComparison(
 
             // The peer is idle, so the mismatch is not due to writes in flight.
             if (reported.LastChange == lastChange) return Result.Unmatched;
-            await cluster.Clock.PauseAsync(pause, cancellation);
+            await clock.PauseAsync(pause, cancellation);
         }
         return Result.Unmatched;
     }

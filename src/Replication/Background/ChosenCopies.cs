@@ -9,7 +9,7 @@ namespace OrleansKv.Replication.Background;
 /// the ballot below which this replica rejects entries. A chosen entry may bypass that floor; others need a repair.
 /// </summary>
 /// <param name="source">The peer from which the entries are fetched.</param>
-internal sealed class ChosenCopies(NodeId source, IAcceptorStore store, ClusterContext cluster)
+internal sealed class ChosenCopies(NodeId source, IAcceptorStore store, ReplicaSet replicas)
 {
     /// <summary>
     /// Asks the other peers whether they hold the same fetched values. Only values that this replica may refuse are
@@ -19,7 +19,7 @@ internal sealed class ChosenCopies(NodeId source, IAcceptorStore store, ClusterC
     /// <returns>The keys whose copies a majority holds under the same ballot (rule R20).</returns>
     public async Task<HashSet<Key>> ProveAsync(List<Request.Accept> copies, long configuration)
     {
-        var quorum = cluster.Replicas.Quorum;
+        var quorum = replicas.Quorum;
         // A handover assumes that a sealed replica stores nothing below its seal, so no copy may bypass a promise while
         // the voters change (rule R75).
         if (quorum.IsJoint || quorum.ConfigurationEpoch != configuration) return [];
@@ -32,8 +32,8 @@ internal sealed class ChosenCopies(NodeId source, IAcceptorStore store, ClusterC
         if (low.Count == 0) return [];
 
         var keys = low.ConvertAll(copy => copy.Key);
-        var asking = cluster.Replicas.LinksOf(quorum)
-            .Where(link => link.Node != cluster.Self && link.Node != source)
+        var asking = replicas.LinksOf(quorum)
+            .Where(link => link.Node != replicas.Self && link.Node != source)
             .Select(async link => (link.Node, Reply: await link.AskBallotsAsync(keys, quorum)))
             .ToList();
         var holders = low.ConvertAll(_ => NodeSet.Of(source));

@@ -8,7 +8,7 @@ namespace OrleansKv.Replication.Background;
 /// Erases the rows of older clear epochs, which can no longer be read, on this replica alone (rule R29). Walks over
 /// all rows once after each clear, and once after a start.
 /// </summary>
-internal sealed class ClearedRowEraser(IAcceptorStore store, ClusterContext cluster)
+internal sealed class ClearedRowEraser(IAcceptorStore store, ReplicaSet replicas, ITermSource terms)
 {
     private const int Page = 1000;
 
@@ -17,7 +17,7 @@ internal sealed class ClearedRowEraser(IAcceptorStore store, ClusterContext clus
     private long _done = ReplicaState.Initial.Epoch;
 
     /// <summary>All rows of clear epochs before the current one are erased.</summary>
-    public bool IsDone => Volatile.Read(ref _done) == cluster.Terms.Epoch;
+    public bool IsDone => Volatile.Read(ref _done) == terms.Epoch;
 
     /// <summary>Whether the last page had rows to erase.</summary>
     public bool IsErasing { get; private set; }
@@ -26,7 +26,7 @@ internal sealed class ClearedRowEraser(IAcceptorStore store, ClusterContext clus
     /// <returns>True if there may be more.</returns>
     public async Task<bool> WalkAsync()
     {
-        var epoch = cluster.Terms.Epoch;
+        var epoch = terms.Epoch;
         var rows = store.Count;
         IsErasing = false;
         if (epoch != _epoch)
@@ -61,7 +61,7 @@ internal sealed class ClearedRowEraser(IAcceptorStore store, ClusterContext clus
         // older value at one of them (rules R28 and R29).
         var isCleared = entry.Epoch < ClearEpochs.Of(key, epoch);
         if (!isCleared) return true;
-        var reply = await cluster.Replicas.Links[0].AskAsync(new Request.Erase(key, epoch, row.Accepted), cluster);
+        var reply = await replicas.Links[0].AskAsync(new Request.Erase(key, epoch, row.Accepted), replicas);
         return reply is Reply.Acceptance;
     }
 }

@@ -4,7 +4,7 @@ using OrleansKv.Replication.Operations.Context;
 namespace OrleansKv.Replication.Background;
 
 /// <summary>Saves a recent reading of the store's time for the next start of this node (rule R149).</summary>
-internal sealed class ClockSaver(ClusterContext cluster, IClockMemory memory)
+internal sealed class ClockSaver(OperationClock clock, ClockSteps steps, IClockMemory memory)
 {
     /// <summary>Milliseconds between saves. After a reboot, retries seem older by up to this much.</summary>
     private const int Pause = 2000;
@@ -19,9 +19,9 @@ internal sealed class ClockSaver(ClusterContext cluster, IClockMemory memory)
     {
         while (!stop.IsCancellationRequested)
         {
-            var reading = cluster.Steps.ToSave();
+            var reading = steps.ToSave();
             if (reading is not null) await memory.SaveAsync(reading);
-            await cluster.Clock.PauseAsync(reading is null ? FirstPause : Pause, stop);
+            await clock.PauseAsync(reading is null ? FirstPause : Pause, stop);
         }
     }
 }

@@ -15,7 +15,9 @@ namespace OrleansKv.Replication.Background;
 /// (rule R164). Also completes a clear whose new epoch is chosen but not installed (rule R166). Sends nothing while
 /// this replica's rows stay the same.
 /// </summary>
-internal sealed class ControlKeySettler(ClusterContext cluster, Voters voters, Replica replica, ChangeGate gate)
+internal sealed class ControlKeySettler(
+    ReplicaSet replicas, ITermSource terms, OperationClock clock, ProposerFactory proposerFactory, Voters voters,
+    Replica replica, ChangeGate gate)
 {
     /// <summary>The longest pause between two checks of the rows, in milliseconds.</summary>
     private const int LongestPause = 1000;
@@ -30,20 +32,20 @@ internal sealed class ControlKeySettler(ClusterContext cluster, Voters voters, R
     /// <summary>Blocks changes if the last process left a clear unfinished. Called before the node serves.</summary>
     public void CheckForInterruptedClear() => gate.AwaitsClear =
         replica.Store.Loss is null
-        && ClearTarget.Of(replica.TryReadLocal(ControlKeys.ClearTarget)?.Value) > cluster.Terms.Epoch;
+        && ClearTarget.Of(replica.TryReadLocal(ControlKeys.ClearTarget)?.Value) > terms.Epoch;
 
     public async Task RunAsync(CancellationToken cancellation)
     {
         while (!cancellation.IsCancellationRequested)
         {
-            var pause = cluster.Timing.Ping; // clients write as soon as there is a majority, so notice that early
-            if (voters.Voting is { } mine && cluster.Replicas.ReachesMajority)
+            var pause = clock.Timing.Ping; // clients write as soon as there is a majority, so notice that early
+            if (voters.Voting is { } mine && replicas.ReachesMajority)
             {
                 if (!mine.Equals(_configuration)) Watch(mine);
                 await Task.WhenAll(_keys.Select(CheckAsync)).WaitAsync(cancellation);
-                pause = cluster.Timing.Round;
+                pause = clock.Timing.Round;
             }
-            await cluster.Clock.PauseAsync(Math.Min(pause, LongestPause), cancellation);
+            await clock.PauseAsync(Math.Min(pause, LongestPause), cancellation);
         }
     }
 
@@ -53,13 +55,13 @@ internal sealed class ControlKeySettler(ClusterContext cluster, Voters voters, R
         _keys =
         [
             Shared(ControlKeys.ClearTarget), Shared(ControlKeys.Tokens), Shared(ControlKeys.HistoryPolicies),
-            new(ControlKeys.SuccessorOf(mine), FixedQuorum.OfOld(cluster, mine.ToQuorum())),
+            new(ControlKeys.SuccessorOf(mine), replicas.OldVotersOf(mine.ToQuorum())),
         ];
         _configuration = mine;
 
         // The rows may show no sign of a stranded change: the disks that made its promises may have been removed, and
         // releases up to 0.8 changed an existing key without a prepare.
-        WatchedKey Shared(Key key) => new(key, cluster)
+        WatchedKey Shared(Key key) => new(key, replicas)
         {
             NeedsProposal = mine is { IsJoint: false, ConfigurationEpoch: > 1 }
                 || replica.TryReadLocal(key) is not null,
@@ -71,8 +73,8 @@ internal sealed class ControlKeySettler(ClusterContext cluster, Voters voters, R
         var chosen = await SettleAsync(watched);
         if (watched.Key != ControlKeys.ClearTarget) return;
         _clearTarget = Math.Max(_clearTarget, ClearTarget.Of(chosen?.Value));
-        if (_clearTarget > cluster.Terms.Epoch) await Majority.InstallAsync(cluster, _clearTarget);
-        if (!watched.NeedsProposal && _clearTarget <= cluster.Terms.Epoch) gate.AwaitsClear = false;
+        if (_clearTarget > terms.Epoch) await Majority.InstallAsync(replicas, _clearTarget);
+        if (!watched.NeedsProposal && _clearTarget <= terms.Epoch) gate.AwaitsClear = false;
     }
 
     /// <summary>Makes sure that an entry is chosen at or above every ballot that this replica has promised.</summary>
@@ -99,9 +101,8 @@ internal sealed class ControlKeySettler(ClusterContext cluster, Voters voters, R
         }
 
         // A higher term either adopts the stranded entry now, or supersedes it for good.
-        cluster.Terms.Observe(promised);
-        using var proposer = new KeyProposer(watched.Key, watched.Deciders);
-        var chosen = (await proposer.ProposeAsync(null, cluster.Clock.Deadline)).Entry;
+        terms.Observe(promised);
+        var (_, chosen) = await proposerFactory.ProposeOnceAsync(watched.Key, null, clock.Deadline, watched.Deciders);
         if (chosen is not null) watched.MarkSettled(promised);
         return chosen;
     }
@@ -109,20 +110,20 @@ internal sealed class ControlKeySettler(ClusterContext cluster, Voters voters, R
     /// <summary>Whether a majority holds the key's entry under this ballot.</summary>
     private async Task<bool> IsChosenAsync(WatchedKey watched, Ballot accepted)
     {
-        var read = watched.Deciders.Replicas.Ask(new Request.Read(watched.Key, ClearEpochs.OfSystemKeys, accepted));
-        return await Majority.AskAsync(watched.Deciders, read, IfHeld, cluster.Clock.RoundEnd) is not null;
+        var read = watched.Deciders.Ask(new Request.Read(watched.Key, ClearEpochs.OfSystemKeys, accepted));
+        return await Majority.AskAsync(watched.Deciders, read, IfHeld, clock.RoundEnd) is not null;
 
         PeerReply? IfHeld(PeerReply reply) =>
             reply is PeerReply.Protocol { Reply: Reply.ReadAnswer held } && held.Accepted == accepted ? reply : null;
     }
 
     /// <summary>What this process knows about one control key.</summary>
-    private sealed class WatchedKey(Key key, ClusterContext deciders)
+    private sealed class WatchedKey(Key key, ReplicaSet deciders)
     {
         public Key Key => key;
 
-        /// <summary>The context whose quorum chooses the key's entries.</summary>
-        public ClusterContext Deciders => deciders;
+        /// <summary>The replicas whose quorum chooses the key's entries.</summary>
+        public ReplicaSet Deciders => deciders;
 
         /// <summary>Whether the key must be proposed once, whatever its row shows.</summary>
         public bool NeedsProposal { get; set; }

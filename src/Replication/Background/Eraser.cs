@@ -9,7 +9,8 @@ namespace OrleansKv.Replication.Background;
 /// follow this replica's changes. The first lags by a grace period and takes the keys for which this node is
 /// responsible. The second lags by another grace period and takes whatever the other voters have left.
 /// </summary>
-internal sealed class Eraser(IAcceptorStore store, TombstoneEraser tombstones, ClusterContext cluster)
+internal sealed class Eraser(
+    IAcceptorStore store, TombstoneEraser tombstones, NodeId self, ITermSource terms, OperationClock clock)
 {
     /// <summary>Rows that are erased together. They share a round trip and a commit at each voter.</summary>
     private const int Page = Limits.PageKeys;
@@ -27,7 +28,7 @@ internal sealed class Eraser(IAcceptorStore store, TombstoneEraser tombstones, C
     private const int ParallelSpreads = 256;
 
     private readonly ChangeCursor _own = new(store);
-    private readonly AgeTracker _stored = new(cluster.Clock, cluster.Timing.Grace);
+    private readonly AgeTracker _stored = new(clock, clock.Timing.Grace);
     private readonly ChangeCursor _leftovers = new(store);
 
     /// <summary>
@@ -36,7 +37,7 @@ internal sealed class Eraser(IAcceptorStore store, TombstoneEraser tombstones, C
     /// longer than the one before it.
     /// </summary>
     private readonly AgeTracker _passed =
-        new(cluster.Clock, cluster.Timing.Grace + (cluster.Timing.Grace / 8 * (cluster.Self.Number - 1)));
+        new(clock, clock.Timing.Grace + (clock.Timing.Grace / 8 * (self.Number - 1)));
 
     /// <summary>
     /// Rows that could not be erased, with the time of their next attempt. No new rows are taken while a full page of
@@ -112,7 +113,7 @@ internal sealed class Eraser(IAcceptorStore store, TombstoneEraser tombstones, C
         // The key was written again. Even if it is a tombstone now, retries still need its operation ids.
         if (row.Accepted != aged.Accepted) return null;
         if (row.Entry is not { } entry) return row;
-        return entry.IsVacant && entry.Epoch == ClearEpochs.Of(aged.Key, cluster.Terms.Epoch) ? row : null;
+        return entry.IsVacant && entry.Epoch == ClearEpochs.Of(aged.Key, terms.Epoch) ? row : null;
     }
 
     /// <summary>
@@ -123,13 +124,13 @@ internal sealed class Eraser(IAcceptorStore store, TombstoneEraser tombstones, C
 
     private void Postpone(List<ChangedKey> rows)
     {
-        if (rows.Count > 0) _postponed.Enqueue((rows, cluster.Clock.RoundEnd));
+        if (rows.Count > 0) _postponed.Enqueue((rows, clock.RoundEnd));
     }
 
     /// <summary>Tries the postponed rows again, after bringing their tombstones to all voters.</summary>
     private async Task RetryPostponedAsync()
     {
-        for (var pages = _postponed.Count; pages > 0 && cluster.Clock.IsPast(_postponed.Peek().Due); pages--)
+        for (var pages = _postponed.Count; pages > 0 && clock.IsPast(_postponed.Peek().Due); pages--)
         {
             var rows = _postponed.Dequeue().Rows;
             foreach (var chunk in rows.Chunk(ParallelSpreads))

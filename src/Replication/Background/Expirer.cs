@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Clocks;
+using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Maintenance;
 using OrleansKv.Replication.Operations.Reads;
@@ -50,7 +52,14 @@ internal sealed class Expirer
 
     private readonly Replica _replica;
     private readonly KeyMaintenance _store;
-    private readonly ClusterContext _cluster;
+    private readonly INodeState _role;
+    private readonly OperationClock _clock;
+    private readonly StoreTime _storeTime;
+    private readonly ClockSteps _steps;
+    private readonly QuorumReader _quorumReader;
+    private readonly PolicyCopy _policyCopy;
+    private readonly RetryLogCopy _retryLog;
+    private readonly Action<string, Exception> _report;
 
     /// <summary>The keys that are due next. Also the lock for changes of <see cref="_running"/>.</summary>
     private readonly ExpiryQueue _expiries;
@@ -80,14 +89,24 @@ internal sealed class Expirer
     /// <summary>How many times the store's time had jumped backward when the walk was last restarted.</summary>
     private int _stepsBack;
 
-    public Expirer(Replica replica, KeyMaintenance store, ClusterContext cluster, int bound = MaxKeys)
+    public Expirer(
+        Replica replica, KeyMaintenance store, INodeState role, ReplicaSet replicas, OperationClock clock,
+        StoreTime storeTime, ClockSteps steps, QuorumReader quorumReader, PolicyCopy policyCopy, RetryLogCopy retryLog,
+        Action<string, Exception> report, int bound = MaxKeys)
     {
         _replica = replica;
         _store = store;
-        _cluster = cluster;
+        _role = role;
+        _clock = clock;
+        _storeTime = storeTime;
+        _steps = steps;
+        _quorumReader = quorumReader;
+        _policyCopy = policyCopy;
+        _retryLog = retryLog;
+        _report = report;
         _expiries = new(bound);
-        _walk = new(replica.Store, _expiries, cluster.Clock, () => IsBehind());
-        _turns = new(cluster, () => Yielding());
+        _walk = new(replica.Store, _expiries, clock, () => IsBehind());
+        _turns = new ExpiryTurns(replicas, clock, () => Yielding());
     }
 
     /// <summary>Whether this replica may lack recent changes, so that its expiry times may be stale.</summary>
@@ -100,7 +119,7 @@ internal sealed class Expirer
     /// Whether more keys were recently due than can be deleted in parallel. Other nodes and watchers may still be
     /// processing them.
     /// </summary>
-    public bool HasBacklog => _cluster.Clock.Now < Volatile.Read(ref _busyUntil);
+    public bool HasBacklog => _clock.Now < Volatile.Read(ref _busyUntil);
 
     /// <summary>A message for the operator about the oldest lock that this node could not release, or null.</summary>
     public string? StuckLock =>
@@ -112,7 +131,7 @@ internal sealed class Expirer
     /// <summary>
     /// A time that a majority of the clocks has passed, so that one fast clock cannot expire keys early (rule R48).
     /// </summary>
-    private long Now => _cluster.StoreTime.Median.Earliest;
+    private long Now => _storeTime.Median.Earliest;
 
     public async Task RunAsync(CancellationToken cancellation)
     {
@@ -124,7 +143,7 @@ internal sealed class Expirer
                 lock (_expiries) TakeAnnounced();
                 _begun.Clear();
                 await RemoveFinishedAsync();
-                if (_cluster.Node.HasVote)
+                if (_role.HasVote)
                     lock (_expiries)
                         Step();
                 await PauseAsync(cancellation);
@@ -173,7 +192,7 @@ internal sealed class Expirer
     private bool NoteLock(Key key, bool isLocked)
     {
         lock (_locked)
-            if (isLocked) _locked[key] = Now + _cluster.Timing.Suspicion;
+            if (isLocked) _locked[key] = Now + _clock.Timing.Suspicion;
             else if (_locked.Count > 0) _locked.Remove(key);
         return isLocked;
     }
@@ -184,9 +203,9 @@ internal sealed class Expirer
     /// </summary>
     private void Step()
     {
-        var stepsBack = _cluster.Steps.StepsBack;
+        var stepsBack = _steps.StepsBack;
         var now = Now;
-        var version = _cluster.Policies.Last.Version;
+        var version = _policyCopy.Last.Version;
         if (version != _policies.Version || stepsBack != _stepsBack)
         {
             // New policies change which histories are due. After the time has jumped backward, the queued times of
@@ -201,7 +220,7 @@ internal sealed class Expirer
             if (_running.ContainsKey(key)) Requeue(key, now + Pause);
             else if (DueEntry(key, now) is { } due) _begun.Add(_running[key] = HandleAsync(key, due));
         }
-        if (_running.Count == Parallel) Volatile.Write(ref _busyUntil, _cluster.Clock.Now + IdlePause);
+        if (_running.Count == Parallel) Volatile.Write(ref _busyUntil, _clock.Now + IdlePause);
     }
 
     /// <summary>
@@ -210,12 +229,12 @@ internal sealed class Expirer
     /// </summary>
     private Task PauseAsync(CancellationToken cancellation)
     {
-        var isWalking = _walk.IsRunning && _cluster.Node.HasVote;
+        var isWalking = _walk.IsRunning && _role.HasVote;
         var isDueSoon = Math.Min(_expiries.EarliestDue, _expiries.Horizon) <= Now + (2 * IdlePause);
-        var pause = _cluster.Clock.PauseAsync(isWalking ? WalkPause : isDueSoon ? Pause : IdlePause, cancellation);
+        var pause = _clock.PauseAsync(isWalking ? WalkPause : isDueSoon ? Pause : IdlePause, cancellation);
         if (_running.Count < Parallel || _begun.Count == 0) return pause;
         // Without the short pause, deletes that fail immediately would monopolize this thread.
-        return Task.WhenAny(pause, Task.WhenAll([.. _begun, _cluster.Clock.PauseAsync(1, cancellation)]));
+        return Task.WhenAny(pause, Task.WhenAll([.. _begun, _clock.PauseAsync(1, cancellation)]));
     }
 
     /// <summary>Removes the finished tasks. A key whose task has thrown is retried, and delays no other.</summary>
@@ -231,7 +250,7 @@ internal sealed class Expirer
             }
             catch (Exception e) when (e is not StoreException)
             {
-                _cluster.ReportFailure("expiring a key", e);
+                _report("expiring a key", e);
                 Requeue(key, Now + RetryAfter);
             }
         }
@@ -240,7 +259,7 @@ internal sealed class Expirer
     private void TakeAnnounced()
     {
         while (_announced.TryDequeue(out var announced)) _expiries.Set(announced.Key, announced.At);
-        var soon = Now + (_cluster.Timing.Suspicion / 2);
+        var soon = Now + (_clock.Timing.Suspicion / 2);
         lock (_locked)
             foreach (var (key, at) in _locked)
                 if (at <= soon && _locked.Remove(key))
@@ -268,7 +287,7 @@ internal sealed class Expirer
         var at = NeedsActionAt(key, entry, now);
         if (at == 0) return null;
         var turn = _turns.TurnOf(key, at, now);
-        if (RetryLogPage.IsSegment(key) && at > _cluster.RetryLog.ExpiryTime) turn = Math.Max(turn, now + SegmentPause);
+        if (RetryLogPage.IsSegment(key) && at > _retryLog.ExpiryTime) turn = Math.Max(turn, now + SegmentPause);
         if (turn <= now) return entry;
         // Set it directly: sent through the queue of announcements, this time could overwrite a later commit's.
         _expiries.Set(key, turn);
@@ -287,7 +306,7 @@ internal sealed class Expirer
         // A lock with a future timestamp gets a fixed due time in the past. If it were due "now" at every check, a node
         // that waits for its turn would never act.
         { Lock: { } held } when FutureTimes.IsAhead(held.ArrivedAt, now) => 1,
-        { Lock: { } held } => Math.Min(held.ArrivedAt + _cluster.Timing.Suspicion, now),
+        { Lock: { } held } => Math.Min(held.ArrivedAt + _clock.Timing.Suspicion, now),
         _ => DueAt(key, entry),
     };
 
@@ -298,7 +317,7 @@ internal sealed class Expirer
     private long DueAt(Key key, EntryHint entry)
     {
         var expiresAt = entry.ExpiresAt;
-        if (!entry.HasPast || entry.TrimAt(_cluster.Policies.Last.RuleOf(key)) is not { } trimAt)
+        if (!entry.HasPast || entry.TrimAt(_policyCopy.Last.RuleOf(key)) is not { } trimAt)
             return expiresAt;
         return Math.Min(Math.Max(trimAt, _policies.Since), expiresAt == 0 ? long.MaxValue : expiresAt);
     }
@@ -319,7 +338,7 @@ internal sealed class Expirer
         // A lagging replica holds many values that were since renewed or deleted. A read detects that without the
         // prepare and the write of a failed delete. The replicas that have the newer entry will expire it.
         if (IsBehind()
-            && await QuorumRead.RunAsync(_cluster, key, _cluster.Clock.Deadline) is { Entry: { } chosen }
+            && await _quorumReader.ReadAsync(key, _clock.Deadline) is { Entry: { } chosen }
             && overdue.Revision.IsBelow(chosen.Revision))
             _walk.CountOutdated();
         else if (await _store.ExpireAsync(key, new(overdue.ExpiresAt)) is Outcome.Committed)
@@ -345,7 +364,7 @@ internal sealed class Expirer
     private async Task EndLockAsync(Key key, KeyLock held)
     {
         // A large transaction may need its full timeout, and no request is waiting for this key.
-        var isOverdue = Math.Abs(Now - held.ArrivedAt) >= _cluster.Timing.Operation;
+        var isOverdue = Math.Abs(Now - held.ArrivedAt) >= _clock.Timing.Operation;
         // An exhausted disk would reject the release, and each attempt would use up more space.
         if (_replica.Store.Room < DiskRoom.Exhausted && await _store.EndLockAsync(key, held, isOverdue))
             _stuck.TryRemove(key, out _);

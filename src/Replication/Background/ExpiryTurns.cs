@@ -10,7 +10,7 @@ namespace OrleansKv.Replication.Background;
 /// seems: that node may not have the key at all.
 /// </summary>
 /// <param name="yielding">The nodes that own no keys at present.</param>
-internal sealed class ExpiryTurns(ClusterContext cluster, Func<NodeSet> yielding)
+internal sealed class ExpiryTurns(ReplicaSet replicas, OperationClock clock, Func<NodeSet> yielding)
 {
     /// <summary>The most milliseconds that a node waits for its turn.</summary>
     public const int LongestWait = ((Limits.Voters - 1) * TakeoverDelay) + TakeoverJitter;
@@ -40,8 +40,8 @@ internal sealed class ExpiryTurns(ClusterContext cluster, Func<NodeSet> yielding
 
         // A node that is late with its own keys takes over none. Under overload, all nodes would otherwise compete for
         // the same keys, and the prepares would keep the cluster overloaded.
-        var lateAt = now - (cluster.Clock.Now - Volatile.Read(ref _lateAt));
-        var jitter = (long)(Rendezvous.Weight(key, cluster.Self) % TakeoverJitter);
+        var lateAt = now - (clock.Now - Volatile.Read(ref _lateAt));
+        var jitter = (long)(Rendezvous.Weight(key, replicas.Self) % TakeoverJitter);
         return Math.Max(dueAt, lateAt) + (before * TakeoverDelay) + jitter;
     }
 
@@ -51,12 +51,12 @@ internal sealed class ExpiryTurns(ClusterContext cluster, Func<NodeSet> yielding
     /// </summary>
     public void NoteLateness(Key key, long lateness)
     {
-        if (lateness > MaxLateness && NodesBefore(key) == 0) Volatile.Write(ref _lateAt, cluster.Clock.Now);
+        if (lateness > MaxLateness && NodesBefore(key) == 0) Volatile.Write(ref _lateAt, clock.Now);
     }
 
     private int NodesBefore(Key key)
     {
-        var links = cluster.Replicas.Links;
+        var links = replicas.Links;
         var last = yielding();
         var own = PriorityOf(links[0], key, last);
         return links.Count(link => link.IsReachable && PriorityOf(link, key, last).CompareTo(own) > 0);

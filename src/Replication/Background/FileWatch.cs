@@ -6,7 +6,7 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Background;
 
 /// <summary>Checks the store's files every 2 s, so that writes to deleted files are not acknowledged.</summary>
-internal sealed class FileWatch(RocksStore store, ClusterContext cluster, ILogger log)
+internal sealed class FileWatch(RocksStore store, NodeId self, OperationClock clock, ILogger log)
 {
     private const int PauseMilliseconds = 2000;
 
@@ -14,8 +14,8 @@ internal sealed class FileWatch(RocksStore store, ClusterContext cluster, ILogge
     {
         while (!cancellation.IsCancellationRequested)
         {
-            if (store.CheckFiles()) Log.LogReplaced(log, cluster.Self);
-            await cluster.Clock.PauseAsync(PauseMilliseconds, cancellation);
+            if (store.CheckFiles()) Log.LogReplaced(log, self);
+            await clock.PauseAsync(PauseMilliseconds, cancellation);
         }
     }
 }

@@ -14,8 +14,8 @@ namespace OrleansKv.Replication.Background;
 /// </summary>
 /// <param name="repair">Proposes a key's current entry again, unchanged; returns false on failure.</param>
 internal sealed class Handover(
-    ClusterContext cluster, Replica replica, ClusterConfiguration joint, Func<Key, Task<bool>> repair,
-    CancellationToken stop)
+    ReplicaSet replicas, ITermSource terms, OperationClock clock, Replica replica, ClusterConfiguration joint,
+    Func<Key, Task<bool>> repair, CancellationToken stop)
 {
     /// <summary>The most repairs that run in parallel. Each may carry 1 MiB.</summary>
     private const int Parallel = 16;
@@ -66,7 +66,7 @@ internal sealed class Handover(
         // write that a later one has superseded (rule R74).
         if ((_seal ??= await SurveyAsync()) is not { } seal)
             return $"no majority of {joint.Current} has finished counting its keys and responded";
-        var request = new Request.Seal(cluster.Terms.Epoch, seal.Ballot, seal.Revision);
+        var request = new Request.Seal(terms.Epoch, seal.Ballot, seal.Revision);
         return await (_disputed is null ? CompareAsync(request) : ProveEachAsync(request));
     }
 
@@ -78,7 +78,7 @@ internal sealed class Handover(
             MayCoverAll = _after is null && _triesOfAll > 0,
         };
         var answers =
-            await Majority.AskEachAsync(cluster, request, reply => reply as PeerReply.Heads, cluster.Clock.Deadline);
+            await Majority.AskEachAsync(replicas, request, reply => reply as PeerReply.Heads, clock.Deadline);
         if (answers is not [{ Answer.Of: var first }, ..]) return NoAnswer;
         if (request.MayCoverAll) _triesOfAll--;
 
@@ -94,13 +94,13 @@ internal sealed class Handover(
     private async Task CompareCensusesAsync(
         PeerRequest.Heads request, IReadOnlyList<(NodeId From, PeerReply.Heads Answer)> answers)
     {
-        var links = cluster.Replicas.LinksOf(_quorum);
+        var links = replicas.LinksOf(_quorum);
         var peers = answers.Join(links, reply => reply.From, link => link.Node, (reply, link) => (link, reply.Answer))
             .ToList();
 
         // A link may be gone if the voters have changed meanwhile, and the remaining replicas would prove nothing.
         if (peers.Count != answers.Count) return;
-        var comparison = new CensusComparison(replica, cluster, request, PageRows);
+        var comparison = new CensusComparison(replica, replicas, clock, request, PageRows);
         var result = await comparison.FindDifferencesAsync(peers, stop);
         _needsRanges = result.NeedsRanges;
         if (result.Differences is not { } differing) return;
@@ -141,7 +141,7 @@ internal sealed class Handover(
     {
         // This request carries no seal, so only the replicas that are known to have stored it may be counted.
         var request = new PeerRequest.Ballots(keys) { ConfigurationEpoch = joint.ConfigurationEpoch };
-        var replies = await Task.WhenAll(_sealedReplicas.Select(link => link.AskAsync(request, cluster)));
+        var replies = await Task.WhenAll(_sealedReplicas.Select(link => link.AskAsync(request, replicas)));
         var answers = replies.OfType<PeerReply.Ballots>().Where(answer => answer.Held.Count == keys.Length).ToList();
 
         // Fewer replicas may not be a quorum, and ballots of different clear epochs need not name the same entry.
@@ -171,7 +171,7 @@ internal sealed class Handover(
             ConfigurationEpoch = joint.ConfigurationEpoch,
         };
         var pages = await Majority.AskEachAsync(
-            cluster, request, reply => reply as PeerReply.HandedOver, cluster.Clock.Deadline);
+            replicas, request, reply => reply as PeerReply.HandedOver, clock.Deadline);
         if (pages is null) return NoAnswer;
 
         // Stop at the end of the shortest page. Beyond it, a replica's unread keys would look absent (rule R75).
@@ -199,7 +199,7 @@ internal sealed class Handover(
     {
         var request = new PeerRequest.Highest { ConfigurationEpoch = joint.ConfigurationEpoch };
         var answers = await Majority.AskAsync(
-            FixedQuorum.OfOld(cluster, _quorum), request, reply => reply as PeerReply.Highest, cluster.Clock.Deadline);
+            replicas.OldVotersOf(_quorum), request, reply => reply as PeerReply.Highest, clock.Deadline);
         return answers is null
             ? null
             : new(answers.Max(highest => highest.Of.Ballot).Seal(), answers.Max(highest => highest.Of.Revision));

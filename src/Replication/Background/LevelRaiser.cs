@@ -11,7 +11,7 @@ namespace OrleansKv.Replication.Background;
 /// Raises the feature level of this node's disk (rules R59 and R146), and reports the voters whose releases are too old
 /// for that. Each node decides for itself.
 /// </summary>
-internal sealed class LevelRaiser(PeerLinks links, ClusterContext cluster, Voters voters, ILogger log)
+internal sealed class LevelRaiser(PeerLinks links, NodeId self, OperationClock clock, Voters voters, ILogger log)
 {
     /// <summary>
     /// Milliseconds before a wait for other nodes is logged. When a stopped cluster is upgraded, its nodes start one
@@ -24,7 +24,7 @@ internal sealed class LevelRaiser(PeerLinks links, ClusterContext cluster, Voter
     {
         get
         {
-            var (self, quorum, older) = (cluster.Self, voters.Quorum, Older);
+            var (quorum, older) = (voters.Quorum, Older);
 
             // A cluster that is not formed yet needs all of its nodes.
             if (!older.IsEmpty && (voters.Known is null || !quorum.IsMet(quorum.Members - older)))
@@ -51,20 +51,20 @@ internal sealed class LevelRaiser(PeerLinks links, ClusterContext cluster, Voter
 
     public async Task RunAsync(CancellationToken cancellation)
     {
-        var quietUntil = cluster.Clock.Now + QuietTime;
+        var quietUntil = clock.Now + QuietTime;
         string? reported = null;
         while (!cancellation.IsCancellationRequested)
         {
             var next = Next();
             if (next > voters.Level) await RaiseAsync(next);
             if (voters.Level == FeatureLevel.Latest) return;
-            if (cluster.Clock.Now >= quietUntil && voters.NoVoteReason is null
+            if (clock.Now >= quietUntil && voters.NoVoteReason is null
                 && Obstacle is (_, var text) && text != reported)
             {
                 Log.AwaitsUpgrade(log, text);
                 reported = text;
             }
-            await cluster.Clock.PauseAsync(cluster.Timing.Ping, cancellation);
+            await clock.PauseAsync(clock.Timing.Ping, cancellation);
         }
     }
 
@@ -84,13 +84,12 @@ internal sealed class LevelRaiser(PeerLinks links, ClusterContext cluster, Voter
     /// </returns>
     private int LevelKnownTo(NodeId node)
     {
-        if (node == cluster.Self) return voters.NoVoteReason is null ? FeatureLevel.Latest : 0;
+        if (node == self) return voters.NoVoteReason is null ? FeatureLevel.Latest : 0;
         return links.Find(node) is { IsAnswering: true } link ? link.Connection.Level : 0;
     }
 
     private UpgradeSurvey Survey(Quorum quorum)
     {
-        var self = cluster.Self;
         var all = quorum.Members;
         return new(
             Upgraded: all.Where(node => LevelKnownTo(node) >= FeatureLevel.Oldest),
@@ -103,7 +102,7 @@ internal sealed class LevelRaiser(PeerLinks links, ClusterContext cluster, Voter
         try
         {
             await voters.RaiseLevelAsync(level);
-            Log.LevelRaised(log, cluster.Self, level);
+            Log.LevelRaised(log, self, level);
         }
         catch (IOException)
         {

@@ -15,7 +15,7 @@ namespace OrleansKv.Replication.Background;
 /// <param name="repair">Proposes a key's current entry again, unchanged; returns false on failure.</param>
 internal sealed class PeerCatchUp(
     IReplicaLink link, Guid peerDisk, Func<PeerStatus?> status, Replica replica, Func<Key, Task<bool>> repair,
-    ClusterContext cluster, CatchUpPace pace)
+    ReplicaSet replicas, ITermSource terms, OperationClock clock, CatchUpPace pace)
 {
     private const int Page = Limits.PageKeys;
 
@@ -43,8 +43,8 @@ internal sealed class PeerCatchUp(
     private const ConfigureAwaitOptions Quietly =
         ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext;
 
-    private readonly ChosenCopies _chosen = new(link.Node, replica.Store, cluster);
-    private readonly WakeablePause _pause = new(cluster.Time);
+    private readonly ChosenCopies _chosen = new(link.Node, replica.Store, replicas);
+    private readonly WakeablePause _pause = new(clock.Time);
     private long? _progress;
     private bool _hasPulled;
     private SortedCopy? _sorted;
@@ -96,7 +96,7 @@ internal sealed class PeerCatchUp(
     public bool IsCaughtUp { get; private set; }
 
     /// <summary>Whether the current pull has run so long that this replica must be far behind.</summary>
-    public bool HasBacklog => cluster.Clock.Now - Volatile.Read(ref _pullingSince) > 2 * cluster.Timing.CatchUp;
+    public bool HasBacklog => clock.Now - Volatile.Read(ref _pullingSince) > 2 * clock.Timing.CatchUp;
 
     /// <summary>Changes that the peer has stored and this replica has not examined; null when unknown.</summary>
     public long? Lag => status() is { } known && !IsPostponed()
@@ -107,7 +107,7 @@ internal sealed class PeerCatchUp(
     /// A delay in milliseconds that depends on the pair of nodes. All catch-up loops wake at the same tick, and if they
     /// also pulled together, clients would stall once a second.
     /// </summary>
-    private int Stagger => ((3 * cluster.Self.Number) + link.Node.Number) % 9 * cluster.Timing.CatchUp / 20;
+    private int Stagger => ((3 * replicas.Self.Number) + link.Node.Number) % 9 * clock.Timing.CatchUp / 20;
 
     private long Position => _isSkipping ? Math.Max(_position, Progress) : Progress;
 
@@ -127,7 +127,7 @@ internal sealed class PeerCatchUp(
             {
                 // Pull only changes from before the last pause: the accepts for newer ones are probably in flight.
                 if (until == 0) until = known.LastChange;
-                Volatile.Write(ref _pullingSince, cluster.Clock.Now);
+                Volatile.Write(ref _pullingSince, clock.Now);
                 IsCaughtUp = await TryAsync(known.Epoch, () => PullAsync(until, cancellation));
                 Volatile.Write(ref _pullingSince, long.MaxValue);
                 until = known.LastChange;
@@ -140,7 +140,7 @@ internal sealed class PeerCatchUp(
                 IsCaughtUp = false;
                 until = 0;
             }
-            await _pause.PauseAsync(isWaiting ? cluster.Timing.Ping : cluster.Timing.CatchUp, cancellation);
+            await _pause.PauseAsync(isWaiting ? clock.Timing.Ping : clock.Timing.CatchUp, cancellation);
             var isAwaited = Volatile.Read(ref _copiesAsked) > _copiesDone;
             if (until - _position > ShortPage && !isAwaited) await WaitAsync(Stagger, cancellation);
         }
@@ -168,12 +168,12 @@ internal sealed class PeerCatchUp(
     public async Task<bool> AwaitCopyAsync(CancellationToken cancellation)
     {
         var asked = AskForCopy();
-        var began = cluster.Clock.Now;
+        var began = clock.Now;
         while (!HasCopied(asked))
         {
-            var isLate = cluster.Clock.Now - began >= MaxCopyWait * cluster.Timing.CatchUp;
+            var isLate = clock.Now - began >= MaxCopyWait * clock.Timing.CatchUp;
             if (isLate || cancellation.IsCancellationRequested) return false;
-            await cluster.Clock.PauseAsync(CopyPoll, cancellation);
+            await clock.PauseAsync(CopyPoll, cancellation);
         }
         return true;
     }
@@ -192,7 +192,7 @@ internal sealed class PeerCatchUp(
     {
         try
         {
-            _configuration = cluster.Terms.ConfigurationEpoch;
+            _configuration = terms.ConfigurationEpoch;
             return await InstallAsync(epoch) && await pull();
         }
         catch (StoreException e)
@@ -209,7 +209,7 @@ internal sealed class PeerCatchUp(
     /// <summary>Installs a clear epoch of the peer that this replica missed (rule R33).</summary>
     /// <returns>False when this replica did not store it.</returns>
     private async Task<bool> InstallAsync(long epoch) =>
-        epoch <= cluster.Terms.Epoch
+        epoch <= terms.Epoch
         || await HandleCopyAsync(new Request.InstallEpoch(epoch)) is not Reply.Unreachable;
 
     /// <summary>Examines the peer's changes page by page, and fetches entries newer than this replica's.</summary>
@@ -256,7 +256,8 @@ internal sealed class PeerCatchUp(
 
     private async Task<bool> CopySortedAsync(CancellationToken cancellation)
     {
-        _sorted ??= new(link, replica, cluster, pace, FetchWholeAsync) { PageRows = PageRows, HasTurn = HasTurn };
+        _sorted ??= new SortedCopy(
+            link, replica, replicas, terms, clock, pace, FetchWholeAsync) { PageRows = PageRows, HasTurn = HasTurn };
         if (await _sorted.RunAsync(_configuration, cancellation) is not { } examined) return false;
         if (examined > 0) await AdvanceAsync(examined);
         return true;
@@ -313,7 +314,7 @@ internal sealed class PeerCatchUp(
     private async Task<bool> FetchAsync(IReadOnlyCollection<ChangedKey> changes, CancellationToken cancellation)
     {
         // Keep this node's ballots up with the peer's, or the peer's floor would reject this node's next prepares.
-        if (changes.Count > 0) cluster.Terms.Observe(changes.Max(changed => changed.Accepted));
+        if (changes.Count > 0) terms.Observe(changes.Max(changed => changed.Accepted));
         await WaitAsync(pace.After(changes.Count, 0, 0, _speed), cancellation);
         var newer = changes.Where(IsNewer).Select(changed => changed.Key);
         var refused = await FetchTogetherAsync([.. newer], cancellation);
@@ -358,7 +359,7 @@ internal sealed class PeerCatchUp(
         WaitAsync(pace.After(0, fetched, Interlocked.Exchange(ref _fetchedBytes, 0), _speed), cancellation);
 
     private Task WaitAsync(int milliseconds, CancellationToken cancellation) =>
-        milliseconds == 0 ? Task.CompletedTask : cluster.Clock.PauseAsync(milliseconds, cancellation);
+        milliseconds == 0 ? Task.CompletedTask : clock.PauseAsync(milliseconds, cancellation);
 
     private bool IsNewer(ChangedKey changed) =>
         !changed.Accepted.IsNone && !IsHeld(changed) && changed.Accepted > Held(changed.Key);
@@ -368,12 +369,12 @@ internal sealed class PeerCatchUp(
     /// normally.
     /// </summary>
     private bool IsHeld(ChangedKey changed) => replica.Store.IsKnownToHold(
-        changed.Key, changed.Accepted, ClearEpochs.Of(changed.Key, cluster.Terms.Epoch));
+        changed.Key, changed.Accepted, ClearEpochs.Of(changed.Key, terms.Epoch));
 
     /// <summary>The accepted ballot of this replica. An entry of an older clear epoch does not count (R23).</summary>
     private Ballot Held(Key key) =>
         replica.Store.ReadOnce(key) is { Entry: { } entry } row
-        && entry.Epoch == ClearEpochs.Of(key, cluster.Terms.Epoch)
+        && entry.Epoch == ClearEpochs.Of(key, terms.Epoch)
             ? row.Accepted
             : Ballot.None;
 
@@ -392,7 +393,7 @@ internal sealed class PeerCatchUp(
         var repairs = 0;
         while (true)
         {
-            var epoch = cluster.Terms.Epoch;
+            var epoch = terms.Epoch;
             var read = new Request.Read(key, ClearEpochs.Of(key, epoch), Ballot.None);
             var answer = await AskAsync(new PeerRequest.Protocol(read));
             switch ((answer as PeerReply.Protocol)?.Reply)
@@ -431,7 +432,7 @@ internal sealed class PeerCatchUp(
             ? await replica.LearnAsync(copy, _configuration, generation)
             : await HandleCopyAsync(copy);
         // The repair must propose above the promise, or this replica would refuse its accept as well.
-        if (reply is Reply.Rejected rejected) cluster.Terms.Observe(rejected.Promised);
+        if (reply is Reply.Rejected rejected) terms.Observe(rejected.Promised);
         return reply switch
         {
             Reply.Acceptance or Reply.StaleEpoch => true,

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Peers;
@@ -13,8 +14,8 @@ namespace OrleansKv.Replication.Background;
 /// entry below the seal that they then lack can never be chosen.
 /// </summary>
 internal sealed class Reconciler(
-    ClusterContext cluster, Replica replica, CatchUpService catchUp, AbsentVoters absent, StrandedRows stranded,
-    ILogger log)
+    INodeState role, ReplicaSet replicas, ITermSource terms, OperationClock clock, Replica replica,
+    CatchUpService catchUp, AbsentVoters absent, StrandedRows stranded, ILogger log)
 {
     /// <summary>
     /// The highest ballot that the replica may have promised before this process started, to any node. Null while the
@@ -33,11 +34,11 @@ internal sealed class Reconciler(
 
             // A seal that a peer has asked for counts too, since every majority must include a reconciled replica. So
             // does one that this node has missed.
-            var seal = cluster.Replicas.Links.Where(link => link.IsVoting)
+            var seal = replicas.Links.Where(link => link.IsVoting)
                 .Select(link => link.Status?.Reconciled ?? Ballot.None).Append(due).Append(state.Seal).Max();
             if (seal > state.Reconciled && catchUp.MayBeSealed && await TryReconcileAsync(seal, cancellation))
-                Log.Reconciled(log, cluster.Self, seal.Counter);
-            await cluster.Clock.PauseAsync(cluster.Timing.Ping, cancellation);
+                Log.Reconciled(log, replicas.Self, seal.Counter);
+            await clock.PauseAsync(clock.Timing.Ping, cancellation);
         }
     }
 
@@ -53,15 +54,15 @@ internal sealed class Reconciler(
 
     private async Task<bool> TryReconcileAsync(Ballot seal, CancellationToken cancellation)
     {
-        var quorum = cluster.Replicas.Quorum;
+        var quorum = replicas.Quorum;
 
         // The new voters may already be choosing entries alone, under ballots that a majority of the old ones has
         // never seen.
-        if (quorum.IsJoint || !cluster.Node.HasVote) return false;
-        var links = cluster.Replicas.LinksOf(quorum);
-        var peers = links.Skip(1).Where(link => link.IsVoting && !cluster.Replicas.Avoids(link)).ToArray();
+        if (quorum.IsJoint || !role.HasVote) return false;
+        var links = replicas.LinksOf(quorum);
+        var peers = links.Skip(1).Where(link => link.IsVoting && !replicas.Avoids(link)).ToArray();
         if (!IsMajority(peers)) return false;
-        var request = new Request.Seal(cluster.Terms.Epoch, seal, Revision: 0);
+        var request = new Request.Seal(terms.Epoch, seal, Revision: 0);
         var copied = await Task.WhenAll(peers.Select(peer => SealAndCopyAsync(peer, request, quorum, cancellation)));
 
         // An entry that is chosen below the seal is on one of these replicas. With fewer, it could be missed here, and
@@ -79,7 +80,7 @@ internal sealed class Reconciler(
         return await ConfirmsAsync(links[0], new Request.Reconcile(request.Epoch, seal), quorum);
 
         bool IsMajority(IEnumerable<IReplicaLink> others) =>
-            quorum.IsMet(NodeSet.Of(others.Select(link => link.Node)).With(cluster.Self));
+            quorum.IsMet(NodeSet.Of(others.Select(link => link.Node)).With(replicas.Self));
     }
 
     /// <summary>Has a peer promise the seal, and then catches up with everything that it had stored before.</summary>
@@ -98,6 +99,6 @@ internal sealed class Reconciler(
     private async Task<bool> ConfirmsAsync(IReplicaLink link, Request request, Quorum quorum)
     {
         var asked = new PeerRequest.Protocol(request) { ConfigurationEpoch = quorum.ConfigurationEpoch };
-        return (await link.AskAsync(asked, cluster)).ToReply() is Reply.CurrentEpoch;
+        return (await link.AskAsync(asked, replicas)).ToReply() is Reply.CurrentEpoch;
     }
 }

@@ -1,3 +1,4 @@
+using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Storage;
@@ -11,7 +12,8 @@ namespace OrleansKv.Replication.Background;
 /// <param name="repair">Proposes the entry of a key again, without the promises of the disputed replicas.</param>
 /// <param name="expected">This replica's key count, used to estimate progress.</param>
 internal sealed class ReplicaComparison(
-    ClusterContext cluster, Func<Key, IReadOnlyList<NodeId>, Task<bool>> repair, long expected)
+    INodeState role, ReplicaSet replicas, OperationClock clock, Func<Key, IReadOnlyList<NodeId>, Task<bool>> repair,
+    long expected)
 {
     /// <summary>The most differing keys to repair. More suggest that a replica has lost part of its disk.</summary>
     internal const int MaxDifferent = 1000;
@@ -39,10 +41,10 @@ internal sealed class ReplicaComparison(
     private double _owed;
 
     /// <summary>How long a replica may be absent, in milliseconds; 10 s by default.</summary>
-    private int MaxAbsence => 4 * cluster.Timing.Operation;
+    private int MaxAbsence => 4 * clock.Timing.Operation;
 
     /// <summary>How long to compare undecided keys without progress, in milliseconds; 30 s by default.</summary>
-    private int RecheckTimeout => 12 * cluster.Timing.Operation;
+    private int RecheckTimeout => 12 * clock.Timing.Operation;
 
     /// <summary>Bytes per second that each replica reads; may be changed at any time.</summary>
     public long Rate { get; set; }
@@ -115,7 +117,7 @@ internal sealed class ReplicaComparison(
     {
         var keys = new HashSet<Key>();
         string[] prefixes = ["", Applications.Prefix];
-        foreach (var link in cluster.Replicas.Links)
+        foreach (var link in replicas.Links)
             foreach (var prefix in prefixes)
                 await AddKeysAsync(keys, link, prefix, after, end, cancellation);
         var all = keys.Select(key => new KeyComparison(key)).ToList();
@@ -143,15 +145,15 @@ internal sealed class ReplicaComparison(
     /// <summary>Rechecks the undecided keys, pausing for catch-up, until all match or progress stops.</summary>
     private async Task RecheckAsync(CancellationToken cancellation)
     {
-        for (var end = cluster.Clock.Now + RecheckTimeout; _open.Count > 0 && cluster.Clock.Now < end;)
+        for (var end = clock.Now + RecheckTimeout; _open.Count > 0 && clock.Now < end;)
         {
-            await cluster.Clock.PauseAsync(cluster.Timing.CatchUp, cancellation);
+            await clock.PauseAsync(clock.Timing.CatchUp, cancellation);
             if (cancellation.IsCancellationRequested) return;
             var before = _open.Count;
             var open = _open.ToArray();
             _open.Clear();
             foreach (var page in open.Chunk(Page)) _open.AddRange(await CompareOnceAsync(page, cancellation));
-            if (_open.Count < before) end = cluster.Clock.Now + RecheckTimeout;
+            if (_open.Count < before) end = clock.Now + RecheckTimeout;
         }
         if (_open.Exists(key => !key.IsDifferent))
             throw new IOException("a replica is still catching up, so its newest entries cannot be compared");
@@ -172,7 +174,7 @@ internal sealed class ReplicaComparison(
         {
             var key = keys[i];
             var wasDifferent = keys[i].IsDifferent;
-            var held = cluster.Replicas.Links.Zip(answers, (link, answer) =>
+            var held = replicas.Links.Zip(answers, (link, answer) =>
                 new HeldCopy(link.Node, answer.Epoch, answer.Examined, answer.Held[i]));
             var verdict = key.Add([.. held]);
             if (verdict == ComparisonVerdict.Same)
@@ -204,26 +206,26 @@ internal sealed class ReplicaComparison(
         if (_owed < 1) return;
         var pause = (int)_owed;
         _owed -= pause;
-        await cluster.Clock.PauseAsync(pause, cancellation);
+        await clock.PauseAsync(pause, cancellation);
     }
 
     /// <returns>The answers of all voters, in the order of the links.</returns>
     private Task<T[]> AskAllAsync<T>(PeerRequest request, CancellationToken cancellation) where T : PeerReply =>
-        Task.WhenAll(cluster.Replicas.Links.Select(link => AskAsync<T>(link, request, cancellation)));
+        Task.WhenAll(replicas.Links.Select(link => AskAsync<T>(link, request, cancellation)));
 
     private async Task<T> AskAsync<T>(IReplicaLink link, PeerRequest request, CancellationToken cancellation)
         where T : PeerReply
     {
-        var end = cluster.Clock.Now + MaxAbsence;
+        var end = clock.Now + MaxAbsence;
         while (true)
         {
-            var answer = await link.AskAsync(request with { ConfigurationEpoch = cluster.Terms.ConfigurationEpoch })
+            var answer = await link.AskAsync(request with { ConfigurationEpoch = replicas.Terms.ConfigurationEpoch })
                 .WaitAsync(cancellation);
             if (answer is T wanted) return wanted;
             if (IsOutdated()) throw new IOException("the voters were changed meanwhile");
-            if (cluster.Clock.Now >= end || !cluster.Node.HasVote)
+            if (clock.Now >= end || !role.HasVote)
                 throw new IOException($"{link.Node} does not answer: all replicas are needed");
-            await cluster.Clock.PauseAsync(cluster.Timing.Ping, cancellation);
+            await clock.PauseAsync(clock.Timing.Ping, cancellation);
         }
     }
 }

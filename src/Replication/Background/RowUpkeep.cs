@@ -1,4 +1,6 @@
 using Microsoft.Extensions.Logging;
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Replicas;
@@ -10,7 +12,9 @@ namespace OrleansKv.Replication.Background;
 /// Runs the jobs that pass over the rows of this replica: counting them after a start, and erasing cleared and deleted
 /// keys. Each has a loop of its own, so that a long pass or a slow voter holds up no other.
 /// </summary>
-internal sealed class RowUpkeep(Replica replica, Eraser eraser, ClusterContext cluster, ILogger log)
+internal sealed class RowUpkeep(
+    Replica replica, Eraser eraser, INodeState role, ReplicaSet replicas, ITermSource terms, OperationClock clock,
+    ILogger log)
 {
     /// <summary>Milliseconds between two pages of a job that blocks other work.</summary>
     private const int ShortPause = 1;
@@ -21,8 +25,8 @@ internal sealed class RowUpkeep(Replica replica, Eraser eraser, ClusterContext c
     /// <summary>Milliseconds between two checks while a job has nothing to do.</summary>
     private const int IdlePause = 1000;
 
-    private readonly ClearedRowEraser _cleared = new(replica.Store, cluster);
-    private readonly LogThrottle _throttle = new(cluster.Time);
+    private readonly ClearedRowEraser _cleared = new(replica.Store, replicas, terms);
+    private readonly LogThrottle _throttle = new(clock.Time);
 
     /// <summary>Whether no row of an older clear epoch is left.</summary>
     public bool HasErasedCleared => _cleared.IsDone;
@@ -42,7 +46,7 @@ internal sealed class RowUpkeep(Replica replica, Eraser eraser, ClusterContext c
     {
         if (!replica.Store.WarmUpStep()) return IdlePause;
         // A handover waits until the rows are counted (rule R74).
-        return cluster.Replicas.Quorum.IsJoint && replica.Store.HighestOfAll is null ? ShortPause : ReadingPause;
+        return replicas.Quorum.IsJoint && replica.Store.HighestOfAll is null ? ShortPause : ReadingPause;
     }
 
     private async Task<int> EraseClearedAsync()
@@ -61,13 +65,13 @@ internal sealed class RowUpkeep(Replica replica, Eraser eraser, ClusterContext c
             var pause = IdlePause;
             try
             {
-                if (cluster.Node.HasVote) pause = await step().WaitAsync(cancellation);
+                if (role.HasVote) pause = await step().WaitAsync(cancellation);
             }
             catch (IOException e) when (e is not StoreException && !cancellation.IsCancellationRequested)
             {
-                if (_throttle.IsDue(e.Message)) Log.ErasingFailed(log, cluster.Self, e.Message);
+                if (_throttle.IsDue(e.Message)) Log.ErasingFailed(log, replicas.Self, e.Message);
             }
-            await cluster.Clock.PauseAsync(pause, cancellation);
+            await clock.PauseAsync(pause, cancellation);
         }
     }
 }

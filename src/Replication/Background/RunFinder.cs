@@ -1,3 +1,5 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Listing;
 using OrleansKv.Replication.Peers;
@@ -10,7 +12,9 @@ namespace OrleansKv.Replication.Background;
 /// Finds ranges of consecutive deleted keys in the background, and proves that the deletions are chosen, so that
 /// listings can skip those ranges (rule R64).
 /// </summary>
-internal sealed class RunFinder(Replica replica, ClusterContext cluster)
+internal sealed class RunFinder(
+    Replica replica, INodeState role, ReplicaSet replicas, ITermSource terms, OperationClock clock,
+    QuorumPage quorumPages)
 {
     /// <summary>
     /// Milliseconds between searches while keys are being deleted. A listing still has to scan the keys that were
@@ -27,7 +31,7 @@ internal sealed class RunFinder(Replica replica, ClusterContext cluster)
     /// </summary>
     private const int MaxDeferral = 3000;
 
-    private readonly QuorumScan _scan = new(cluster);
+    private readonly QuorumScan _scan = new(replicas, terms, clock, quorumPages);
 
     /// <param name="isExpiring">
     /// Whether many keys are expiring. The nodes delete them out of order, so runs stay short until all are gone, and
@@ -38,16 +42,16 @@ internal sealed class RunFinder(Replica replica, ClusterContext cluster)
         for (var idle = BusyRounds; !cancellation.IsCancellationRequested;)
         {
             for (var waited = 0; waited < MaxDeferral && isExpiring(); waited += IdlePause)
-                await cluster.Clock.PauseAsync(IdlePause, cancellation);
+                await clock.PauseAsync(IdlePause, cancellation);
             idle = await RunOnceAsync(cancellation) ? 0 : Math.Min(idle + 1, BusyRounds);
-            await cluster.Clock.PauseAsync(idle < BusyRounds ? BusyPause : IdlePause, cancellation);
+            await clock.PauseAsync(idle < BusyRounds ? BusyPause : IdlePause, cancellation);
         }
     }
 
     /// <returns>False if there was no deleted key to search around, or no majority to ask.</returns>
     internal async Task<bool> RunOnceAsync(CancellationToken cancellation)
     {
-        if (!cluster.Node.HasVote || !cluster.Replicas.ReachesMajority) return false;
+        if (!role.HasVote || !replicas.ReachesMajority) return false;
         var hints = replica.Runs.TakeHints();
         foreach (var hint in hints.Where(hint => !replica.Runs.Contains(hint)))
         {

@@ -10,7 +10,8 @@ namespace OrleansKv.Replication.Background;
 /// are never read would otherwise be found only when the other replicas are damaged too.
 /// </summary>
 /// <param name="rate">Bytes per second.</param>
-internal sealed class Scrubber(RocksStore store, ClusterContext cluster, long rate, ILogger log, Action<Exception> fail)
+internal sealed class Scrubber(
+    RocksStore store, NodeId self, OperationClock clock, long rate, ILogger log, Action<Exception> fail)
 {
     /// <summary>The time from the beginning of one pass to that of the next.</summary>
     internal static readonly TimeSpan Interval = TimeSpan.FromDays(1);
@@ -35,11 +36,11 @@ internal sealed class Scrubber(RocksStore store, ClusterContext cluster, long ra
         var pause = FirstPause;
         while (true)
         {
-            await cluster.Clock.PauseAsync((int)pause.TotalMilliseconds, cancellation);
+            await clock.PauseAsync((int)pause.TotalMilliseconds, cancellation);
             if (cancellation.IsCancellationRequested || store.Loss is not null) return;
-            var began = cluster.Time.GetTimestamp();
+            var began = clock.Time.GetTimestamp();
             var isComplete = await TryPassAsync(began, cancellation);
-            var left = Interval - cluster.Time.GetElapsedTime(began);
+            var left = Interval - clock.Time.GetElapsedTime(began);
             pause = isComplete && left > ShortPause ? left : ShortPause;
         }
     }
@@ -70,10 +71,10 @@ internal sealed class Scrubber(RocksStore store, ClusterContext cluster, long ra
             _current = null;
         }
         if (cancellation.IsCancellationRequested) return false;
-        var seconds = cluster.Time.GetElapsedTime(began).TotalSeconds;
-        if (problem is null) Log.Scrubbed(log, cluster.Self, rows, seconds);
-        else Log.NotScrubbed(log, cluster.Self, problem);
-        _last = new(null, cluster.Time.GetUtcNow(), seconds, rows, problem);
+        var seconds = clock.Time.GetElapsedTime(began).TotalSeconds;
+        if (problem is null) Log.Scrubbed(log, self, rows, seconds);
+        else Log.NotScrubbed(log, self, problem);
+        _last = new(null, clock.Time.GetUtcNow(), seconds, rows, problem);
         return problem is null;
     }
 
@@ -85,7 +86,7 @@ internal sealed class Scrubber(RocksStore store, ClusterContext cluster, long ra
             if (!scrub.Step(out var read)) return null;
             if (store.IsShortOfSpace)
                 return "the disk is nearly full, and a scrub keeps old files from being deleted: free some space";
-            await cluster.Clock.PauseAsync((int)(read * 1000 / rate), cancellation);
+            await clock.PauseAsync((int)(read * 1000 / rate), cancellation);
         }
         return "the node is stopping";
     }

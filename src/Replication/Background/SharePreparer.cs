@@ -1,6 +1,8 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Clocks;
+using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Storage;
 
@@ -12,7 +14,8 @@ namespace OrleansKv.Replication.Background;
 /// change (R78), each key needs its own prepare.
 /// </summary>
 internal sealed class SharePreparer(
-    ClusterContext cluster, IAcceptorStore store, PeerLinks peers, CatchUpService catchUp)
+    INodeState role, ReplicaSet replicas, ITermSource terms, OperationClock clock, OwnShare ownShare,
+    IAcceptorStore store, PeerLinks peers, CatchUpService catchUp)
 {
     /// <summary>The fewest milliseconds between checks of whether a higher ballot has superseded the term.</summary>
     private const int ShortPause = 10;
@@ -21,7 +24,7 @@ internal sealed class SharePreparer(
     /// The pause of the main loop, which ends early if a refused accept casts doubt on the term. Erasing invalidates a
     /// term about once per grace period, and until the next one is ready, every key costs a prepare.
     /// </summary>
-    private readonly WakeablePause _pause = new(cluster.Time);
+    private readonly WakeablePause _pause = new(clock.Time);
 
     /// <summary>
     /// The last prepare, if it failed without being rejected. It is reused, because each new ballot would invalidate
@@ -33,33 +36,33 @@ internal sealed class SharePreparer(
     {
         while (!cancellation.IsCancellationRequested)
         {
-            if (cluster.Share is { IsDoubted: true } doubted && IsPrepared)
+            if (ownShare.Term is { IsDoubted: true } doubted && IsPrepared)
             {
-                if (await IsOutrankedAsync(doubted)) cluster.Share = null;
-                else await cluster.Clock.PauseAsync(ShortPause, cancellation);
+                if (await IsOutrankedAsync(doubted)) ownShare.Term = null;
+                else await clock.PauseAsync(ShortPause, cancellation);
             }
-            if (cluster.Replicas.Slow.Contains(cluster.Self))
+            if (replicas.Slow.Contains(replicas.Self))
             {
                 // Other nodes own this slow node's keys. A new share term would end their terms, so wait for recovery.
-                cluster.Share = null;
+                ownShare.Term = null;
                 _unfinished = null;
             }
-            else if (cluster.Node.HasVote && IsPossible && catchUp.IsCaughtUp && !IsPrepared)
+            else if (role.HasVote && IsPossible && catchUp.IsCaughtUp && !IsPrepared)
             {
-                cluster.Share = null; // the new promise ends a term that is still valid
-                cluster.Share = await TryPrepareAsync(cancellation);
+                ownShare.Term = null; // the new promise ends a term that is still valid
+                ownShare.Term = await TryPrepareAsync(cancellation);
             }
-            await _pause.PauseAsync(cluster.Timing.CatchUp, cancellation);
+            await _pause.PauseAsync(clock.Timing.CatchUp, cancellation);
         }
     }
 
-    private bool IsPrepared => cluster.Share is { } share && share.IsValid(cluster.Terms);
+    private bool IsPrepared => ownShare.Term is { } share && share.IsValid(terms);
 
     private bool IsPossible =>
-        cluster.Replicas.Quorum.IsMet(
-            NodeSet.Of(peers.All.Where(link => link.IsVoting).Select(link => link.Node)).With(cluster.Self));
+        replicas.Quorum.IsMet(
+            NodeSet.Of(peers.All.Where(link => link.IsVoting).Select(link => link.Node)).With(replicas.Self));
 
-    private bool IsAwaited(PeerLink link) => link.IsVoting && !cluster.Replicas.Avoids(link);
+    private bool IsAwaited(PeerLink link) => link.IsVoting && !replicas.Avoids(link);
 
     /// <summary>
     /// Checks whether a replica has promised a higher ballot for all of this node's keys, by repeating the prepare,
@@ -67,7 +70,7 @@ internal sealed class SharePreparer(
     /// </summary>
     private async Task<bool> IsOutrankedAsync(ShareTerm share)
     {
-        IReplicaLink[] links = [cluster.Replicas.Links[0], .. peers.All.Where(IsAwaited)];
+        IReplicaLink[] links = [replicas.Links[0], .. peers.All.Where(IsAwaited)];
         var replies = await Task.WhenAll(links.Select(link => AskAsync(link, share.Request)));
         if (replies.OfType<Reply.Rejected>().Any(one => one.Promised.Outranks(share.Request.Ballot))) return true;
         share.IsDoubted = false;
@@ -80,7 +83,7 @@ internal sealed class SharePreparer(
     /// </summary>
     private async Task<ShareTerm?> TryPrepareAsync(CancellationToken cancellation)
     {
-        var quorum = cluster.Replicas.Quorum;
+        var quorum = replicas.Quorum;
         var links = peers.All;
 
         // Which keys belong to this node depends on the voters, so no term is prepared while they change (rule R78).
@@ -91,11 +94,11 @@ internal sealed class SharePreparer(
 
         // The term lets proposers start from this replica's rows. Unless those include everything that a majority had
         // accepted, a write could overwrite a chosen value without seeing it (rule R58).
-        if (!quorum.IsMet(promised.With(cluster.Self))) return null;
+        if (!quorum.IsMet(promised.With(replicas.Self))) return null;
 
         // Nor may those rows include a write that failed while this node was away, or it would come back (rule R192).
         if (points.Any(point => point?.Reconciled > store.State.Reconciled)) return null;
-        if (!await PromisesAsync(cluster.Replicas.Links[0], request)) return null;
+        if (!await PromisesAsync(replicas.Links[0], request)) return null;
         _unfinished = null;
         var floor = points.Max(point => point?.Revision) ?? 0;
         return new ShareTerm(request, quorum.ConfigurationEpoch, floor) { Doubted = _pause.Wake };
@@ -109,9 +112,9 @@ internal sealed class SharePreparer(
     {
         var state = store.State;
         if (_unfinished is { } last && last.Epoch == state.Epoch && last.Voters == voters) return last;
-        cluster.Terms.Observe(Ballot.Max(state.Floor.Ballot, state.Shares.Highest));
-        cluster.Terms.Observe(store.HighestOfAll?.Ballot ?? Ballot.None);
-        return new(state.Epoch, cluster.Terms.NewTerm(), voters);
+        terms.Observe(Ballot.Max(state.Floor.Ballot, state.Shares.Highest));
+        terms.Observe(store.HighestOfAll?.Ballot ?? Ballot.None);
+        return new(state.Epoch, terms.NewTerm(), voters);
     }
 
     /// <summary>
@@ -147,9 +150,9 @@ internal sealed class SharePreparer(
 
     private async Task<Reply> AskAsync(IReplicaLink link, Request.PrepareShare request)
     {
-        var reply = await link.AskAsync(request, cluster);
+        var reply = await link.AskAsync(request, replicas);
         if (reply is not Reply.Rejected rejected) return reply;
-        cluster.Terms.Observe(rejected.Promised);
+        terms.Observe(rejected.Promised);
         _unfinished = null;
         return reply;
     }

@@ -1,4 +1,5 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Transactions;
 using OrleansKv.Replication.Replicas;
@@ -11,7 +12,7 @@ namespace OrleansKv.Replication.Background;
 /// that have since been deleted. A node empties its own slots first. Any voter empties those of a node that is down or
 /// was removed.
 /// </summary>
-internal sealed class SlotCleaner(Replica replica, SlotPool slots, ClusterContext cluster)
+internal sealed class SlotCleaner(Replica replica, SlotPool slots, NodeId self, INodeState role, OperationClock clock)
 {
     /// <summary>Milliseconds between two checks of the keys that hold commit records.</summary>
     private const int Pause = 5000;
@@ -28,12 +29,12 @@ internal sealed class SlotCleaner(Replica replica, SlotPool slots, ClusterContex
     {
         while (true)
         {
-            await cluster.Clock.PauseAsync(Pause, cancellation);
+            await clock.PauseAsync(Pause, cancellation);
             if (cancellation.IsCancellationRequested) return;
-            if (!cluster.Node.HasVote || replica.TryRead(Records) is not { } records) continue;
+            if (!role.HasVote || replica.TryRead(Records) is not { } records) continue;
             _seen = records.ToDictionary(slot => slot, slot => _seen.GetValueOrDefault(slot) + 1);
             foreach (var (slot, looks) in _seen)
-                if (looks > (slot.Node == cluster.Self ? 1 : ForeignLooks) && !cancellation.IsCancellationRequested)
+                if (looks > (slot.Node == self ? 1 : ForeignLooks) && !cancellation.IsCancellationRequested)
                     await slots.EmptyAsync(slot).WaitAsync(cancellation);
         }
     }

@@ -15,7 +15,7 @@ namespace OrleansKv.Replication.Background;
 /// </remarks>
 /// <param name="fetch">Fetches and repairs rows through ordinary catch-up; returns false if any row failed.</param>
 internal sealed class SortedCopy(
-    IReplicaLink link, Replica replica, ClusterContext cluster, CatchUpPace pace,
+    IReplicaLink link, Replica replica, ReplicaSet replicas, ITermSource terms, OperationClock clock, CatchUpPace pace,
     Func<IReadOnlyCollection<ChangedKey>, CancellationToken, Task<bool>> fetch)
 {
     /// <summary>The peer's last change number before the first row was read.</summary>
@@ -81,7 +81,7 @@ internal sealed class SortedCopy(
     {
         if (_needsRanges) return null;
         var comparison = new CensusComparison(
-            replica, cluster, request with { ConfigurationEpoch = _configuration }, PageRows);
+            replica, replicas, clock, request with { ConfigurationEpoch = _configuration }, PageRows);
         var result = await comparison.FindDifferencesAsync([(link, theirs)], cancellation);
         _needsRanges = result.NeedsRanges;
         return result.Differences;
@@ -123,7 +123,7 @@ internal sealed class SortedCopy(
     {
         if (rows.Count == 0) return true;
         // Keep this node's ballots up with the peer's, or the peer's floor would reject this node's next prepares.
-        cluster.Terms.Observe(rows.Max(row => row.Ballot));
+        terms.Observe(rows.Max(row => row.Ballot));
         return await replica.AcceptAllAsync(rows, _configuration)
             || await fetch([.. rows.Select(row => new ChangedKey(0, row.Key, row.Ballot))], cancellation);
     }
@@ -140,7 +140,7 @@ internal sealed class SortedCopy(
     {
         var bytes = fetched.Sum(row => (long)row.Entry.Bytes);
         var pause = pace.After(step) + pace.After(examined, fetched.Count, bytes, factor: 1);
-        return pause == 0 ? Task.CompletedTask : cluster.Clock.PauseAsync(pause, cancellation);
+        return pause == 0 ? Task.CompletedTask : clock.PauseAsync(pause, cancellation);
     }
 
     private Task<PeerReply> AskForPageAsync(string? after) =>

@@ -9,12 +9,12 @@ namespace OrleansKv.Replication.Background;
 /// Replaces the failed writes that this replica still holds from before an absence (rule R192). Once it is reconciled
 /// as far as its peers, they no longer rule out its entries, and a share term lets proposers start from them.
 /// </summary>
-internal sealed class StrandedRows(ClusterContext cluster, KeyMaintenance maintenance)
+internal sealed class StrandedRows(ReplicaSet replicas, KeyMaintenance maintenance)
 {
     /// <summary>The most keys that are repaired concurrently. Each may hold a value of 1 MiB.</summary>
     private const int Parallel = 16;
 
-    private IReplicaLink Own => cluster.Replicas.Links[0];
+    private IReplicaLink Own => replicas.Links[0];
 
     /// <summary>
     /// Repairs each key whose entry the peer rules out. Only the rows that the peer's catch-up has not examined can be
@@ -24,7 +24,7 @@ internal sealed class StrandedRows(ClusterContext cluster, KeyMaintenance mainte
     /// <returns>False if a replica did not answer, or a repair failed.</returns>
     public async Task<bool> RepairAsync(IReplicaLink peer, Ballot own, Quorum quorum)
     {
-        if (await peer.AskAsync(PeerRequest.AskCopyPoint.Instance, cluster) is not PeerReply.CopyPoint point)
+        if (await peer.AskAsync(PeerRequest.AskCopyPoint.Instance, replicas) is not PeerReply.CopyPoint point)
             return false;
         var reconciled = point.Reconciled;
         if (reconciled <= own) return true;
@@ -33,7 +33,7 @@ internal sealed class StrandedRows(ClusterContext cluster, KeyMaintenance mainte
         {
             // The position is read for each page, because it jumps once the peer has compared itself with a new disk.
             if (await AskAsync(peer, new PeerRequest.Copies([]), quorum) is not PeerReply.Copies progress) return false;
-            since = Math.Max(since, progress.Examined.GetValueOrDefault(cluster.Self));
+            since = Math.Max(since, progress.Examined.GetValueOrDefault(replicas.Self));
             var changes = new PeerRequest.Changes(since, Limits.PageKeys);
             if (await AskAsync(Own, changes, quorum) is not PeerReply.Changes { Keys: var page }) return false;
             var older = page.Where(row => !row.Accepted.IsNone && row.Accepted < reconciled);
@@ -67,5 +67,5 @@ internal sealed class StrandedRows(ClusterContext cluster, KeyMaintenance mainte
     }
 
     private Task<PeerReply> AskAsync(IReplicaLink link, PeerRequest request, Quorum quorum) =>
-        link.AskAsync(request with { ConfigurationEpoch = quorum.ConfigurationEpoch }, cluster);
+        link.AskAsync(request with { ConfigurationEpoch = quorum.ConfigurationEpoch }, replicas);
 }

@@ -13,7 +13,9 @@ namespace OrleansKv.Replication.Background;
 /// Decides the next cluster configuration (the successor) by consensus: a majority of the old voters chooses it as the
 /// value of a system key (rule R72).
 /// </summary>
-internal sealed class Succession(ClusterContext cluster, Voters voters, PeerLinks links, Replica replica)
+internal sealed class Succession(
+    ReplicaSet replicas, OperationClock clock, OperationIdAllocator ids, ProposerFactory proposerFactory, Voters voters,
+    PeerLinks links, Replica replica)
 {
     /// <inheritdoc cref="ControlKeys.SuccessorOf"/>
     public static Key KeyOf(ClusterConfiguration current) => ControlKeys.SuccessorOf(current);
@@ -26,7 +28,7 @@ internal sealed class Succession(ClusterContext cluster, Voters voters, PeerLink
     /// that release, and end the replacement on its own.
     /// </summary>
     public NodeSet Outdated(ClusterConfiguration current) => current.IsLegacyReplacement
-        ? current.ToQuorum().Old.Counted.Where(node => node != cluster.Self && links.Find(node)?.IsConnected != true)
+        ? current.ToQuorum().Old.Counted.Where(node => node != replicas.Self && links.Find(node)?.IsConnected != true)
         : default;
 
     /// <summary>Proposes a successor, and adopts the one that is chosen.</summary>
@@ -39,12 +41,12 @@ internal sealed class Succession(ClusterContext cluster, Voters voters, PeerLink
     public async Task<ClusterConfiguration?> DecideAsync(
         ClusterConfiguration current, ClusterConfiguration? next, bool isAlone = false)
     {
-        var quorum = isAlone ? Quorum.Of(NodeSet.Of(cluster.Self), current.ConfigurationEpoch) : current.ToQuorum();
-        using var proposer = new KeyProposer(KeyOf(current), FixedQuorum.OfOld(cluster, quorum));
+        var quorum = isAlone ? Quorum.Of(NodeSet.Of(replicas.Self), current.ConfigurationEpoch) : current.ToQuorum();
+        var deciders = replicas.OldVotersOf(quorum);
 
         // Only the first proposal may set the key, or one epoch could get two different successors (rule R72).
-        var change = next is null ? null : Change.Set(cluster.Ids.Next(), Encode(next), Condition.Absent);
-        var proposed = await proposer.ProposeAsync(change, cluster.Clock.RoundEnd);
+        var change = next is null ? null : Change.Set(ids.Next(), Encode(next), Condition.Absent);
+        var proposed = await proposerFactory.ProposeOnceAsync(KeyOf(current), change, clock.RoundEnd, deciders);
         if (proposed.Entry?.Value is not { } value) return proposed.Entry is null ? null : current;
         var chosen = Decode(value);
         await voters.FollowAsync(chosen);

@@ -10,14 +10,14 @@ namespace OrleansKv.Replication.Background;
 /// Erases a tombstone on all voters once every voter holds it under the same ballot (rule R28). A majority is not
 /// enough: the remaining replica may hold an older value, which would come back.
 /// </summary>
-internal sealed class TombstoneEraser(ClusterContext cluster, KeyMaintenance store)
+internal sealed class TombstoneEraser(ReplicaSet replicas, ITermSource terms, KeyMaintenance store)
 {
     /// <summary>Whether tombstones can be erased at present.</summary>
-    public bool CanEraseNow => CanErase(cluster.Replicas.Quorum);
+    public bool CanEraseNow => CanErase(replicas.Quorum);
 
     /// <summary>Whether this node is the voter responsible for the key, so that voters do not interfere.</summary>
     public bool IsResponsible(Key key) =>
-        Rendezvous.Owner(key.Text, cluster.Replicas.Quorum.Members.ToArray()) == cluster.Self;
+        Rendezvous.Owner(key.Text, replicas.Quorum.Members.ToArray()) == replicas.Self;
 
     /// <summary>
     /// Whether the other voters have caught up to the given change number of this replica. A voter with a full disk is
@@ -25,11 +25,11 @@ internal sealed class TombstoneEraser(ClusterContext cluster, KeyMaintenance sto
     /// </summary>
     public async Task<bool> HaveVotersExaminedAsync(long change)
     {
-        var request = new PeerRequest.Copies([]) { ConfigurationEpoch = cluster.Terms.ConfigurationEpoch };
-        var peers = cluster.Replicas.Links.Where(link => link.Node != cluster.Self && link.HasRoom);
-        var replies = await Task.WhenAll(peers.Select(link => link.AskAsync(request, cluster)));
+        var request = new PeerRequest.Copies([]) { ConfigurationEpoch = terms.ConfigurationEpoch };
+        var peers = replicas.Links.Where(link => link.Node != replicas.Self && link.HasRoom);
+        var replies = await Task.WhenAll(peers.Select(link => link.AskAsync(request, replicas)));
         return replies.All(reply =>
-            reply is PeerReply.Copies copies && copies.Examined.GetValueOrDefault(cluster.Self, change) >= change);
+            reply is PeerReply.Copies copies && copies.Examined.GetValueOrDefault(replicas.Self, change) >= change);
     }
 
     /// <summary>
@@ -39,10 +39,10 @@ internal sealed class TombstoneEraser(ClusterContext cluster, KeyMaintenance sto
     /// <returns>The tombstones that a voter lacks; null if a voter did not answer.</returns>
     public async Task<List<ChangedKey>?> EraseAsync(List<ChangedKey> page)
     {
-        var quorum = cluster.Replicas.Quorum;
+        var quorum = replicas.Quorum;
         if (!CanErase(quorum)) return null;
-        var links = cluster.Replicas.LinksOf(quorum);
-        var epoch = cluster.Terms.Epoch;
+        var links = replicas.LinksOf(quorum);
+        var epoch = terms.Epoch;
         var deleted = page.FindAll(row => !row.Accepted.IsNone);
         if (await AskBallotsAsync(quorum, deleted) is not { } voters) return null;
 
@@ -81,11 +81,11 @@ internal sealed class TombstoneEraser(ClusterContext cluster, KeyMaintenance sto
     {
         if (row?.Entry is not { } tombstone) return;
         var copy = new Request.Accept(key, tombstone.Epoch, row.Accepted, tombstone);
-        var peers = cluster.Replicas.Links.Where(link => link.Node != cluster.Self);
-        var replies = await Task.WhenAll(peers.Select(link => link.AskAsync(copy, cluster)));
+        var peers = replicas.Links.Where(link => link.Node != replicas.Self);
+        var replies = await Task.WhenAll(peers.Select(link => link.AskAsync(copy, replicas)));
         var promises = replies.OfType<Reply.Rejected>().Select(rejected => rejected.Promised).ToList();
         if (promises.Count == 0) return;
-        cluster.Terms.Observe(promises.Max());
+        terms.Observe(promises.Max());
         await store.RepairAsync(key);
     }
 
@@ -94,13 +94,13 @@ internal sealed class TombstoneEraser(ClusterContext cluster, KeyMaintenance sto
     /// bring back a disk that has missed a tombstone.
     /// </summary>
     private bool CanErase(Quorum quorum) =>
-        !quorum.IsJoint && cluster.Replicas.LinksOf(quorum).All(link => link.IsReachable && !link.IsFilling);
+        !quorum.IsJoint && replicas.LinksOf(quorum).All(link => link.IsReachable && !link.IsFilling);
 
     /// <returns>What each voter has accepted for these keys; null if one did not answer.</returns>
     private async Task<PeerReply.Ballots[]?> AskBallotsAsync(Quorum quorum, List<ChangedKey> rows)
     {
         if (rows.Count == 0) return [];
-        var links = cluster.Replicas.LinksOf(quorum);
+        var links = replicas.LinksOf(quorum);
         var keys = rows.ConvertAll(row => row.Key);
         var replies = await Task.WhenAll(links.Select(link => link.AskBallotsAsync(keys, quorum)));
         return replies.Contains(null) ? null : [.. replies.OfType<PeerReply.Ballots>()];

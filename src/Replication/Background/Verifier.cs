@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Maintenance;
@@ -17,8 +18,8 @@ namespace OrleansKv.Replication.Background;
 /// </param>
 /// <param name="stop">Canceled when the node stops.</param>
 internal sealed class Verifier(
-    ClusterContext cluster, Replica replica, KeyMaintenance store, long rate, Func<bool> isScrubbing, ILogger log,
-    CancellationToken stop)
+    INodeState role, ReplicaSet replicas, OperationClock clock, Action<string, Exception> report, Replica replica,
+    KeyMaintenance store, long rate, Func<bool> isScrubbing, ILogger log, CancellationToken stop)
 {
     /// <summary>The time from the beginning of one comparison to that of the next.</summary>
     internal static readonly TimeSpan Interval = TimeSpan.FromDays(1);
@@ -48,8 +49,8 @@ internal sealed class Verifier(
     /// <returns>The reason for a refusal; null if a comparison is now in progress.</returns>
     public string? Begin(long bytesPerSecond)
     {
-        if (!cluster.Node.HasVote) return $"{cluster.Self} has no vote: ask another node.";
-        var quorum = cluster.Replicas.Quorum;
+        if (!role.HasVote) return $"{replicas.Self} has no vote: ask another node.";
+        var quorum = replicas.Quorum;
         if (quorum.IsJoint) return "The voters are being changed: compare the replicas once that is done.";
         lock (_gate)
         {
@@ -58,13 +59,13 @@ internal sealed class Verifier(
                 current.Rate = Math.Max(current.Rate, bytesPerSecond);
                 return null;
             }
-            _began = cluster.Time.GetUtcNow();
-            _current = new(FixedQuorum.Of(cluster, quorum), store.RepairAsync, replica.Store.Count)
+            _began = clock.Time.GetUtcNow();
+            _current = new(role, replicas.CountedBy(quorum), clock, store.RepairAsync, replica.Store.Count)
             {
                 Rate = bytesPerSecond,
-                IsOutdated = () => cluster.Replicas.Quorum.ConfigurationEpoch != quorum.ConfigurationEpoch,
+                IsOutdated = () => replicas.Quorum.ConfigurationEpoch != quorum.ConfigurationEpoch,
             };
-            _running = RunAsync(_current, cluster.Time.GetTimestamp());
+            _running = RunAsync(_current, clock.Time.GetTimestamp());
             return null;
         }
     }
@@ -77,13 +78,13 @@ internal sealed class Verifier(
     {
         for (var pause = FirstPause; rate > 0 && !stop.IsCancellationRequested;)
         {
-            await cluster.Clock.PauseAsync((int)pause.TotalMilliseconds, stop);
+            await clock.PauseAsync((int)pause.TotalMilliseconds, stop);
             if (stop.IsCancellationRequested) break;
             pause = ShortPause;
-            var isMine = cluster.Replicas.Links.Min(link => link.Node) == cluster.Self;
+            var isMine = replicas.Links.Min(link => link.Node) == replicas.Self;
             if (!isMine || isScrubbing() || Begin(rate) is not null) continue;
-            var began = cluster.Time.GetTimestamp();
-            var left = await _running ? Interval - cluster.Time.GetElapsedTime(began) : ShortPause;
+            var began = clock.Time.GetTimestamp();
+            var left = await _running ? Interval - clock.Time.GetElapsedTime(began) : ShortPause;
             pause = left > ShortPause ? left : ShortPause;
         }
     }
@@ -109,13 +110,13 @@ internal sealed class Verifier(
         {
             // The comparison must end, or no other could begin.
             problem = "an unexpected error occurred: see the node's log";
-            if (!stop.IsCancellationRequested) cluster.ReportFailure("comparing the replicas", e);
+            if (!stop.IsCancellationRequested) report("comparing the replicas", e);
         }
-        if (stop.IsCancellationRequested) problem = $"{cluster.Self} stopped";
-        var result = comparison.Status(_began) with { Ended = cluster.Time.GetUtcNow(), Problem = problem };
+        if (stop.IsCancellationRequested) problem = $"{replicas.Self} stopped";
+        var result = comparison.Status(_began) with { Ended = clock.Time.GetUtcNow(), Problem = problem };
         if (problem is null) result = result with { Progress = 1 };
         Alarm = Differences(result) ?? (problem is null ? null : Alarm);
-        Report(result, cluster.Time.GetElapsedTime(began).TotalSeconds);
+        Report(result, clock.Time.GetElapsedTime(began).TotalSeconds);
         _last = result;
         lock (_gate) _current = null;
         return problem is null;
@@ -138,10 +139,10 @@ internal sealed class Verifier(
     {
         if (stop.IsCancellationRequested) return;
         if (result.Problem is { } problem)
-            Log.NotVerified(log, cluster.Self, Differences(result) is { } found ? $"{problem}; {found}" : problem);
+            Log.NotVerified(log, replicas.Self, Differences(result) is { } found ? $"{problem}; {found}" : problem);
         else if (Differences(result) is { } differences)
-            Log.ReplicasDiffer(log, cluster.Self, result.Keys, seconds, differences);
-        else Log.Verified(log, cluster.Self, result.Keys, seconds);
+            Log.ReplicasDiffer(log, replicas.Self, result.Keys, seconds, differences);
+        else Log.Verified(log, replicas.Self, result.Keys, seconds);
     }
 
     private static string? Differences(VerificationStatus result)

@@ -4,6 +4,7 @@ using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Maintenance;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
 
@@ -14,8 +15,8 @@ namespace OrleansKv.Replication.Background;
 /// the handover once the new disks are filled, and cancels a change whose new voters are gone (rule R76).
 /// </summary>
 internal sealed class VoterChangeDriver(
-    ClusterContext cluster, Voters voters, PeerLinks links, Replica replica, NodeOperations operations,
-    CatchUpService catchUp, ILogger log)
+    ReplicaSet replicas, ITermSource terms, OperationClock clock, Voters voters, PeerLinks links, Replica replica,
+    KeyMaintenance maintenance, ChangeGate gate, Succession succession, CatchUpService catchUp, ILogger log)
 {
     private volatile Handover? _handover;
     private volatile string? _problem;
@@ -32,7 +33,7 @@ internal sealed class VoterChangeDriver(
     private bool _wasProposed;
     private bool _isDrained;
 
-    public Succession Succession { get; } = new(cluster, voters, links, replica);
+    public Succession Succession => succession;
 
     /// <inheritdoc cref="Handover.PageRows"/>
     public int PageRows { get; set; } = Limits.PageKeys;
@@ -55,7 +56,7 @@ internal sealed class VoterChangeDriver(
     }
 
     /// <summary>Milliseconds to wait for absent nodes: 10 s by default, enough for a restart.</summary>
-    private long Patience => 10L * cluster.Timing.Suspicion;
+    private long Patience => 10L * clock.Timing.Suspicion;
 
     /// <summary>
     /// The nodes whose new disks are still being filled. That includes a reachable new disk that has not reported its
@@ -66,8 +67,8 @@ internal sealed class VoterChangeDriver(
         get
         {
             var filling =
-                cluster.Replicas.Where(link => link.Node == cluster.Self ? catchUp.IsFilling : link.IsFilling);
-            var silent = cluster.Replicas.Where(link => link is { IsReachable: true, IsVoting: false });
+                replicas.Where(link => link.Node == replicas.Self ? catchUp.IsFilling : link.IsFilling);
+            var silent = replicas.Where(link => link is { IsReachable: true, IsVoting: false });
             return filling | (silent & (voters.Known?.NewDisks ?? default));
         }
     }
@@ -80,8 +81,8 @@ internal sealed class VoterChangeDriver(
             var mine = voters.Voting;
             if (mine is null || !mine.Equals(_configuration)) Restart(mine);
             if (mine is not null && await StepAsync(mine, cancellation)) continue;
-            await cluster.Clock.PauseAsync(
-                mine?.IsJoint == true ? cluster.Timing.Ping : cluster.Timing.CatchUp, cancellation);
+            await clock.PauseAsync(
+                mine?.IsJoint == true ? clock.Timing.Ping : clock.Timing.CatchUp, cancellation);
         }
     }
 
@@ -102,15 +103,15 @@ internal sealed class VoterChangeDriver(
         if (isInterrupted) await Succession.DecideAsync(mine, null);
         if (!mine.IsJoint || !mine.Equals(voters.Voting)) return false;
         var quorum = mine.ToQuorum();
-        var voting = cluster.Replicas.Where(link => link.IsVoting);
+        var voting = replicas.Where(link => link.IsVoting);
         // Without a majority of the old voters, it may be this node that is cut off.
         if (quorum.New.HasMajority(voting) || !quorum.Old.HasMajority(voting)) _noMajoritySince = null;
-        else _noMajoritySince ??= cluster.Clock.Now;
+        else _noMajoritySince ??= clock.Now;
         if ((mine.NewDisks - voting).IsEmpty) _diskAbsentSince = null;
-        else _diskAbsentSince ??= cluster.Clock.Now;
+        else _diskAbsentSince ??= clock.Now;
         if ((_problem = ProblemOf(mine, voting)) is not null)
         {
-            if (cluster.Clock.Now - _noMajoritySince >= Patience) await CancelAsync(mine, mine.Target - voting);
+            if (clock.Now - _noMajoritySince >= Patience) await CancelAsync(mine, mine.Target - voting);
             return false;
         }
         return Filling.IsEmpty && IsFirst(quorum.Old.Counted & voting) && await HandOverAsync(mine, cancellation);
@@ -121,9 +122,9 @@ internal sealed class VoterChangeDriver(
         var outdated = Succession.Outdated(mine);
         if (!outdated.IsEmpty) return $"an older release began it, so {outdated} must be up and upgraded";
         var quorum = mine.ToQuorum();
-        if (!quorum.IsMet(voting)) return $"{cluster.Self} does not reach {quorum.Members - voting}";
-        return mine.NewDisks - voting is { IsEmpty: false } absent && cluster.Clock.Now - _diskAbsentSince < Patience
-            ? $"{cluster.Self} does not reach {absent}"
+        if (!quorum.IsMet(voting)) return $"{replicas.Self} does not reach {quorum.Members - voting}";
+        return mine.NewDisks - voting is { IsEmpty: false } absent && clock.Now - _diskAbsentSince < Patience
+            ? $"{replicas.Self} does not reach {absent}"
             : null;
     }
 
@@ -131,14 +132,15 @@ internal sealed class VoterChangeDriver(
     /// Whether this node runs the handover, as the first of the given nodes by name, not counting peers that are slow
     /// or giving up their keys. Several handovers would be safe, but each seal costs every busy key a prepare.
     /// </summary>
-    private bool IsFirst(NodeSet able) => (able - cluster.Replicas.Avoided)
-        .Where(node => links.Find(node) is not { IsYielding: true }).ToArray().FirstOrDefault() == cluster.Self;
+    private bool IsFirst(NodeSet able) => (able - replicas.Avoided)
+        .Where(node => links.Find(node) is not { IsYielding: true }).ToArray().FirstOrDefault() == replicas.Self;
 
     private async Task<bool> HandOverAsync(ClusterConfiguration mine, CancellationToken cancellation)
     {
         if (catchUp.IsBehind) return false;
         var handover = _handover ??=
-            new(cluster, replica, mine, operations.Maintenance.RepairAsync, cancellation) { PageRows = PageRows };
+            new Handover(
+                replicas, terms, clock, replica, mine, maintenance.RepairAsync, cancellation) { PageRows = PageRows };
 
         // The change must not end before every key is handed over, or a majority of the new voters could lack an
         // acknowledged write (rules R75 and R76).
@@ -150,23 +152,23 @@ internal sealed class VoterChangeDriver(
 
         Task DrainAsync(NodeId leaving)
         {
-            if (leaving == cluster.Self) return operations.Gate.DrainAsync(mine.ConfigurationEpoch);
+            if (leaving == replicas.Self) return gate.DrainAsync(mine.ConfigurationEpoch);
             var request = new PeerRequest.Drain { ConfigurationEpoch = mine.ConfigurationEpoch };
-            return links.Find(leaving)?.AskAsync(request, cluster) ?? Task.CompletedTask;
+            return links.Find(leaving)?.AskAsync(request, replicas) ?? Task.CompletedTask;
         }
     }
 
     private async Task CancelAsync(ClusterConfiguration mine, NodeSet absent)
     {
         if (mine.Cancel().Equals(await Succession.DecideAsync(mine, mine.Cancel())))
-            Log.ChangeCanceled(log, cluster.Self, mine.Target, absent, Patience / 1000.0);
+            Log.ChangeCanceled(log, replicas.Self, mine.Target, absent, Patience / 1000.0);
     }
 
     private double? Progress(NodeSet filling)
     {
         if (filling.IsEmpty)
             return _handover is { } handover ? Math.Min(1, handover.Proven / Math.Max(1.0, replica.Store.Count)) : null;
-        var keys = cluster.Replicas.Links.ToDictionary(link => link.Node, link => link.Node == cluster.Self
+        var keys = replicas.Links.ToDictionary(link => link.Node, link => link.Node == replicas.Self
             ? replica.Store.Keys ?? replica.Store.Count
             : (link as PeerLink)?.Status?.Keys ?? 0);
         return keys.Values.Max() is > 0 and var all

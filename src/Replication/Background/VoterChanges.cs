@@ -1,4 +1,5 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Peers;
@@ -8,7 +9,9 @@ namespace OrleansKv.Replication.Background;
 /// <summary>
 /// Begins and cancels changes of the voters for an operator. <see cref="VoterChangeDriver"/> completes them.
 /// </summary>
-internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLinks links, Succession succession)
+internal sealed class VoterChanges(
+    INodeState role, ReplicaSet replicas, OperationClock clock, PauseDetector pauses, Voters voters, PeerLinks links,
+    Succession succession)
 {
     /// <summary>Milliseconds before the next try.</summary>
     private const int RetryPause = 100;
@@ -20,13 +23,13 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
     /// <param name="patience">How long to keep retrying after a temporary refusal.</param>
     public async Task<VoterChangeResult> RunAsync(VoterChange? change, TimeSpan patience, CancellationToken stop)
     {
-        var since = cluster.Time.GetTimestamp();
+        var since = clock.Time.GetTimestamp();
         var before = voters.Known;
         VoterChangeResult? undecided = null;
         while (true)
         {
             // The operator may have given up during the pause, and canceled the change at another node (rule R163).
-            if (cluster.Pauses.HasResumed)
+            if (pauses.HasResumed)
                 return undecided ?? new(before?.Target ?? default, false, Refusals.Resumed.Reason, true);
             VoterChangeResult result;
             if (voters.Voting is not { } mine) result = await AskVoterAsync(change);
@@ -39,9 +42,9 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
 
             // Another voter may complete an earlier attempt, so a later refusal does not mean that nothing has begun.
             if (result.IsUndecided) undecided = result;
-            var isPatient = cluster.Time.GetElapsedTime(since) < patience || cluster.Node.IsSwitching;
+            var isPatient = clock.Time.GetElapsedTime(since) < patience || role.IsSwitching;
             if (!result.IsTransient || !isPatient || stop.IsCancellationRequested) return undecided ?? result;
-            await cluster.Clock.PauseAsync(RetryPause, stop);
+            await clock.PauseAsync(RetryPause, stop);
         }
     }
 
@@ -56,7 +59,7 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
         var (result, next) = Reconfiguration.Plan(mine, change, await SurveyAsync(mine, change));
         if (result.IsDone) return await ConfirmUnchangedAsync(mine);
         if (next is null) return result;
-        var isAlone = Reconfiguration.IsSoleSurvivor(mine, change, cluster.Self);
+        var isAlone = Reconfiguration.IsSoleSurvivor(mine, change, replicas.Self);
         if (await InviteAsync(mine, next) is { } absent) return result with { Refusal = absent, IsTransient = true };
         var (problem, isUndecided) = await DecideAsync(mine, next, isAlone);
         if (problem is null && !next.IsJoint)
@@ -90,10 +93,10 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
     /// </summary>
     private async Task<VoterChangeResult> AskVoterAsync(VoterChange? change)
     {
-        var self = cluster.Self;
+        var self = replicas.Self;
         if (voters.Known is not { } known)
             return new(default, false, $"{self} belongs to no cluster yet: start all nodes, and try again.", true);
-        if (cluster.Node.IsOutside)
+        if (role.IsOutside)
             return new(known.Target, false, $"{self} is not a voter: ask one of {known.Target}.");
         if (links.All.FirstOrDefault(link => link.IsVoting) is not { } voter)
         {
@@ -112,11 +115,11 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
     /// </summary>
     private async Task<Survey> SurveyAsync(ClusterConfiguration mine, VoterChange change)
     {
-        var voting = cluster.Replicas.Where(link => link.IsVoting);
+        var voting = replicas.Where(link => link.IsVoting);
         var asked = change.Replace | (mine.IsJoint ? default : voting | (change.Add - mine.Current));
         var hellos = await Task.WhenAll(
             links.All.Where(link => asked.Contains(link.Node)).Select(link => link.Connection.GreetAsync()));
-        return new(cluster.Self, voters.Listed, voting, hellos.OfType<Hello>().ToDictionary(hello => hello.Node))
+        return new(replicas.Self, voters.Listed, voting, hellos.OfType<Hello>().ToDictionary(hello => hello.Node))
         {
             Objection = voters.Objection,
         };
@@ -148,7 +151,7 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
     private string WhyNotReady(ClusterConfiguration mine, Hello answer)
     {
         var node = answer.Node;
-        if (mine.Current != NodeSet.Of(cluster.Self).With(node))
+        if (mine.Current != NodeSet.Of(replicas.Self).With(node))
             return $"{node} is not ready to be added: it must reach a majority of {mine.Current}, and have an empty"
                 + " data folder of its own.";
 
@@ -156,9 +159,9 @@ internal sealed class VoterChanges(ClusterContext cluster, Voters voters, PeerLi
         var others = NodeSet.First(NodeId.Last).Where(answer.Lists) - mine.Current;
         var absent = others.Where(other => links.Find(other)?.Connection.HasGreeted != true);
         return absent.IsEmpty
-            ? $"{node} is not ready to be added: it must reach {others.With(cluster.Self)}, and have an empty data"
+            ? $"{node} is not ready to be added: it must reach {others.With(replicas.Self)}, and have an empty data"
                 + " folder of its own."
-            : $"{VoteCheck.Explain(node, absent, NodeSet.Of(cluster.Self), voters.Advice)}.";
+            : $"{VoteCheck.Explain(node, absent, NodeSet.Of(replicas.Self), voters.Advice)}.";
     }
 
     /// <returns>A message for the operator, unless the configuration was chosen; and whether it still may be.</returns>

@@ -1,3 +1,6 @@
+using OrleansKv.Consensus;
+using OrleansKv.Replication.Clocks;
+using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Operations.Context;
 
 namespace OrleansKv.Replication.Operations;
@@ -6,7 +9,9 @@ namespace OrleansKv.Replication.Operations;
 /// Rejects client changes that this node must not begin, and counts the changes in progress. Before a node is removed
 /// from the cluster it waits for those changes, because afterward it could not learn their outcomes.
 /// </summary>
-public sealed class ChangeGate(ClusterContext cluster)
+public sealed class ChangeGate(
+    INodeState role, ReplicaSet replicas, ITermSource terms, OperationClock clock, PauseDetector pauses,
+    Refusals refusals)
 {
     /// <summary>Milliseconds between two checks of a condition that the gate waits for.</summary>
     private const int CheckPause = 5;
@@ -22,16 +27,16 @@ public sealed class ChangeGate(ClusterContext cluster)
     internal bool AwaitsClear { get => _awaitsClear; set => _awaitsClear = value; }
 
     /// <summary>Why no change of any kind may begin now; null if one may. Read after <see cref="Enter"/>.</summary>
-    internal Outcome? WriteRefusal => cluster.Refusals.NotServing is { } outside ? outside
-        : cluster.Pauses.HasResumed ? Refusals.Resumed
-        : MustFinishClear ? new($"{cluster.Self} must first finish an interrupted clear.")
-        : IsDraining ? new($"{cluster.Self} is being removed from the cluster: use another node.")
+    internal Outcome? WriteRefusal => refusals.NotServing is { } outside ? outside
+        : pauses.HasResumed ? Refusals.Resumed
+        : MustFinishClear ? new($"{replicas.Self} must first finish an interrupted clear.")
+        : IsDraining ? new($"{replicas.Self} is being removed from the cluster: use another node.")
         : null;
 
-    internal bool MustFinishClear => AwaitsClear && cluster.Node.HasVote;
+    internal bool MustFinishClear => AwaitsClear && role.HasVote;
 
     private bool IsDraining => _drain is var (epoch, until)
-        && epoch == cluster.Terms.ConfigurationEpoch && !cluster.Clock.IsPast(until);
+        && epoch == terms.ConfigurationEpoch && !clock.IsPast(until);
 
     internal void Enter() => Interlocked.Increment(ref _count);
 
@@ -43,9 +48,9 @@ public sealed class ChangeGate(ClusterContext cluster)
     /// </summary>
     internal async Task WaitForClearAsync(Deadline deadline)
     {
-        var end = deadline.NotAfter(cluster.Clock.RoundEnd);
-        while (MustFinishClear && cluster.Replicas.ReachesMajority && !cluster.Clock.IsPast(end))
-            await cluster.Clock.PauseAsync(CheckPause, CancellationToken.None);
+        var end = deadline.NotAfter(clock.RoundEnd);
+        while (MustFinishClear && replicas.ReachesMajority && !clock.IsPast(end))
+            await clock.PauseAsync(CheckPause, CancellationToken.None);
     }
 
     /// <summary>
@@ -55,10 +60,10 @@ public sealed class ChangeGate(ClusterContext cluster)
     /// <returns>A task that completes when no change is in progress, or after one round timeout.</returns>
     internal async Task DrainAsync(long configurationEpoch)
     {
-        var end = cluster.Clock.RoundEnd;
-        Interlocked.Exchange(ref _drain, new(configurationEpoch, new(end.Milliseconds + cluster.Timing.Round)));
-        while (Volatile.Read(ref _count) > 0 && !cluster.Clock.IsPast(end))
-            await cluster.Clock.PauseAsync(CheckPause, CancellationToken.None);
+        var end = clock.RoundEnd;
+        Interlocked.Exchange(ref _drain, new(configurationEpoch, new(end.Milliseconds + clock.Timing.Round)));
+        while (Volatile.Read(ref _count) > 0 && !clock.IsPast(end))
+            await clock.PauseAsync(CheckPause, CancellationToken.None);
     }
 
     private sealed record Drain(long ConfigurationEpoch, Deadline Until);

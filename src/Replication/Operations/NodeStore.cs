@@ -1,9 +1,9 @@
 using OrleansKv.Backups;
+using OrleansKv.Replication.Clocks;
+using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Operations.Context;
-using OrleansKv.Replication.Operations.Maintenance;
 using OrleansKv.Replication.Operations.Proposing;
-using OrleansKv.Replication.Operations.Reads;
 using OrleansKv.Replication.Operations.Routing;
 using OrleansKv.Replication.Replicas;
 using OrleansKv.Storage;
@@ -20,20 +20,32 @@ public sealed class NodeStore : INodeStore
     private static readonly ReadResult DiskFailed =
         new ReadResult.Unavailable("The disk of this node cannot be read: use another node, and see this node's log.");
 
-    private readonly ClusterContext _cluster;
+    private readonly INodeState _role;
+    private readonly ReplicaSet _replicas;
+    private readonly OperationClock _clock;
+    private readonly StoreTime _storeTime;
+    private readonly Refusals _refusals;
+    private readonly RetryDates _retryDates;
     private readonly Replica _replica;
     private readonly NodeOperations _parts;
     private readonly ChangeGate _gate;
 
-    internal NodeStore(ClusterContext cluster, Replica replica, NodeOperations parts)
+    internal NodeStore(
+        INodeState role, ReplicaSet replicas, OperationClock clock, StoreTime storeTime, Refusals refusals,
+        RetryDates retryDates, Replica replica, NodeOperations parts)
     {
-        _cluster = cluster;
+        _role = role;
+        _replicas = replicas;
+        _clock = clock;
+        _storeTime = storeTime;
+        _refusals = refusals;
+        _retryDates = retryDates;
         _replica = replica;
         _parts = parts;
         _gate = parts.Gate;
     }
 
-    public TimeSpan Grace => TimeSpan.FromMilliseconds(_cluster.Timing.Grace);
+    public TimeSpan Grace => TimeSpan.FromMilliseconds(_clock.Timing.Grace);
 
     public IHistoryStore Histories => _parts.Histories;
 
@@ -52,8 +64,8 @@ public sealed class NodeStore : INodeStore
         {
             if (consistency == Consistency.Local) return result = await ReadLocalAsync(key, cancellationToken);
             var read = consistency == Consistency.Settled
-                ? _parts.SettledReads.GetAsync(key, _cluster.Clock.Deadline)
-                : _parts.Reads.GetAsync(key, _cluster.Clock.Deadline);
+                ? _parts.SettledReads.GetAsync(key, _clock.Deadline)
+                : _parts.Reads.GetAsync(key, _clock.Deadline);
             return result = await read.WaitAsync(cancellationToken);
         }
         finally
@@ -63,7 +75,7 @@ public sealed class NodeStore : INodeStore
     }
 
     public ValueTask<Outcome> ChangeAsync(Key key, Change change, CancellationToken cancellationToken) =>
-        ChangeAsync(key, change, Arrival.Now(_cluster.Time), cancellationToken);
+        ChangeAsync(key, change, Arrival.Now(_clock.Time), cancellationToken);
 
     /// <summary>
     /// Applies one change of a key. <see cref="ChangeDispatcher"/> sends the change to the key's owner, where
@@ -84,7 +96,7 @@ public sealed class NodeStore : INodeStore
 
             // A retry says how long ago its first attempt was sent. Turn that age into a time (FirstSentAfter), with
             // which Batch.Decide can tell whether the key would still remember that attempt (rule R60).
-            change = await _cluster.DateAsync(change, arrival, end);
+            change = await _retryDates.DateAsync(change, arrival, end);
             if (change.KeepsReceipt)
                 return result = await _parts.Receipts.ChangeAsync(key, change, end).WaitAsync(cancellationToken);
             result = await _parts.Dispatcher.RunAsync(key, change, end).WaitAsync(cancellationToken);
@@ -103,9 +115,9 @@ public sealed class NodeStore : INodeStore
         IEnumerable<Change> changes, Arrival arrival, CancellationToken cancellationToken)
     {
         if (_gate.WriteRefusal is not null) return;
-        await _cluster.WaitForClocksAsync(_cluster.Clock.Deadline);
-        Change[] dated = [.. changes.Select(change => _cluster.RetryLog.WithSentAfter(change, arrival))];
-        await _parts.Dispatcher.NoteAsync(dated, _cluster.Clock.Deadline).AsTask().WaitAsync(cancellationToken);
+        var dated = await _retryDates.DateAllAsync(changes, arrival, _clock.Deadline);
+        await _parts.Retries.NoteAsync(dated, _parts.Dispatcher.Route, _clock.Deadline).AsTask()
+            .WaitAsync(cancellationToken);
     }
 
     public async ValueTask<Outcome> TransactAsync(
@@ -121,8 +133,8 @@ public sealed class NodeStore : INodeStore
             {
                 if (_gate.MustFinishClear) await _gate.WaitForClearAsync(end);
                 if (RefusalOfWrite(end) is { } refusal) return result = refusal;
-                if (await _cluster.DateAsync(plan, arrival, end) is not { } dated)
-                    return result = _cluster.Refusals.MostSpecific(KeyOperations.ClocksUnknown);
+                if (await _retryDates.DateTransactionAsync(plan, arrival, end) is not { } dated)
+                    return result = _refusals.MostSpecific(Refusals.ClocksUnknown);
                 plan = dated;
                 if (plan.Identity.KeepsReceipt)
                     return result = await _parts.Receipts.TransactAsync(plan, end).WaitAsync(cancellationToken);
@@ -143,7 +155,7 @@ public sealed class NodeStore : INodeStore
         ClearAsync(revisionFloor, null, cancellationToken);
 
     public Task<Outcome> BeginClearAsync(CancellationToken cancellationToken) =>
-        _parts.Clearing.ReadEpochAsync(_cluster.Clock.Deadline).WaitAsync(cancellationToken);
+        _parts.Clearing.ReadEpochAsync(_clock.Deadline).WaitAsync(cancellationToken);
 
     public ValueTask<Outcome> ClearEpochAsync(long epoch, CancellationToken cancellationToken) =>
         ClearAsync(0, epoch, cancellationToken);
@@ -165,11 +177,11 @@ public sealed class NodeStore : INodeStore
     }
 
     public ValueTask<long?> HighestRevisionAsync(CancellationToken cancellationToken) =>
-        new(new RevisionSurvey(_cluster, _replica).RunAsync(cancellationToken));
+        new(_parts.NewRevisionSurvey().RunAsync(cancellationToken));
 
     public ValueTask<FloorStep> RaiseFloorAsync(
         long floor, string prefix, string? cursor, CancellationToken cancellationToken) =>
-        new(new FloorRaise(_cluster, _parts.Keys, floor, prefix).RunAsync(cursor, cancellationToken));
+        new(_parts.NewFloorRaise(floor, prefix).RunAsync(cursor, cancellationToken));
 
     public ValueTask<SnapshotPage> ReadSnapshotAsync(
         string prefix, SnapshotCursor? cursor, int limit, CancellationToken cancellationToken,
@@ -183,13 +195,13 @@ public sealed class NodeStore : INodeStore
     /// </summary>
     private async ValueTask<ReadResult> ReadLocalAsync(Key key, CancellationToken cancellation)
     {
-        if (_cluster.Node.IsNonVoter && _cluster.Refusals.NotServing is null)
-            return await ReadMajorityAsLocalAsync(key, _cluster.Clock.Deadline, cancellation);
-        if (!await _replica.Rows.EnsureInMemoryAsync(key, _cluster.Clock))
+        if (_role.IsNonVoter && _refusals.NotServing is null)
+            return await ReadMajorityAsLocalAsync(key, _clock.Deadline, cancellation);
+        if (!await _replica.Rows.EnsureInMemoryAsync(key, _clock))
             return new ReadResult.Unavailable(RowFetching.TooSlow.Reason);
-        if (_replica.Store.Room < DiskRoom.Full || !_cluster.Replicas.ReachesMajority)
+        if (_replica.Store.Room < DiskRoom.Full || !_replicas.ReachesMajority)
             return ReadOwnReplica(key);
-        var read = await ReadMajorityAsLocalAsync(key, _cluster.Clock.RoundEnd, cancellation);
+        var read = await ReadMajorityAsLocalAsync(key, _clock.RoundEnd, cancellation);
         return read is ReadResult.Unavailable ? ReadOwnReplica(key) : read;
     }
 
@@ -202,19 +214,19 @@ public sealed class NodeStore : INodeStore
     /// <summary>Reads the value in this node's replica, which may be stale, or never be chosen.</summary>
     private ReadResult ReadOwnReplica(Key key)
     {
-        if (_cluster.Refusals.NotServing is { } outside) return new ReadResult.Unavailable(outside.Reason);
+        if (_refusals.NotServing is { } outside) return new ReadResult.Unavailable(outside.Reason);
         return _replica.TryRead(_ => _replica.ReadLocal(key) is { } hint && !HasExpired(hint)
             ? hint.ToLocalAnswer()
             : new ReadResult.Absent()) ?? DiskFailed;
 
-        bool HasExpired(EntryHint hint) => hint.ExpiresAt != 0 && hint.IsOverdue(_cluster.StoreTime.Median.Earliest);
+        bool HasExpired(EntryHint hint) => hint.ExpiresAt != 0 && hint.IsOverdue(_storeTime.Median.Earliest);
     }
 
     private async ValueTask<Outcome> ClearAsync(
         long revisionFloor, long? epoch, CancellationToken cancellationToken)
     {
         var start = Metrics?.Start() ?? 0;
-        var deadline = _cluster.Clock.Deadline;
+        var deadline = _clock.Deadline;
         Outcome? result = null;
         _gate.Enter();
         try
@@ -232,10 +244,10 @@ public sealed class NodeStore : INodeStore
     }
 
     private Outcome? RefusalOfWrite(Deadline deadline) =>
-        _gate.WriteRefusal ?? (_cluster.Clock.IsPast(deadline) ? Refusals.TooLate : null);
+        _gate.WriteRefusal ?? (_clock.IsPast(deadline) ? Refusals.TooLate : null);
 
     /// <summary>The deadline of an operation, or that of its client if it is earlier; null if it has passed.</summary>
     private Deadline? DeadlineBy(UnixTime client) => client.IsNone
-        ? _cluster.Clock.Deadline
-        : _cluster.Clock.DeadlineIn(client.Milliseconds - _cluster.StoreTime.OwnUnixNow);
+        ? _clock.Deadline
+        : _clock.DeadlineIn(client.Milliseconds - _storeTime.OwnUnixNow);
 }

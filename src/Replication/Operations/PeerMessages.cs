@@ -6,15 +6,15 @@ namespace OrleansKv.Replication.Operations;
 /// <summary>
 /// Carries opaque messages of higher layers to the other nodes, in order, on the replicas' connections.
 /// </summary>
-internal sealed class PeerMessages(ClusterContext cluster) : IPeerMessages
+internal sealed class PeerMessages(ReplicaSet replicas) : IPeerMessages
 {
     private volatile Func<byte[], Task<byte[]>>? _answer;
 
     public async Task<IReadOnlyDictionary<string, byte[]>> AskAllAsync(byte[] message)
     {
         var request = new PeerRequest.Message(message);
-        var asked = cluster.Replicas.Links.Where(link => link.Node != cluster.Self)
-            .Select(link => (link.Node, Reply: link.AskAsync(request, cluster))).ToArray();
+        var asked = replicas.Links.Where(link => link.Node != replicas.Self)
+            .Select(link => (link.Node, Reply: link.AskAsync(request, replicas))).ToArray();
         var answers = new Dictionary<string, byte[]>();
         foreach (var (node, reply) in asked)
             if (await reply is PeerReply.Message { Bytes: [_, ..] answer })

@@ -1,3 +1,4 @@
+using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Listing;
 using OrleansKv.Replication.Operations.Proposing;
@@ -15,29 +16,35 @@ namespace OrleansKv.Replication.Operations;
 /// </remarks>
 public sealed class SystemKeys : ISystemStore
 {
-    private readonly ClusterContext _cluster;
+    private readonly OperationClock _clock;
+    private readonly PauseDetector _pauses;
+    private readonly OperationIdAllocator _ids;
     private readonly Replica _replica;
     private readonly KeyOperations _keys;
     private readonly KeyLister _lister;
 
-    internal SystemKeys(ClusterContext cluster, Replica replica, KeyOperations keys)
+    internal SystemKeys(
+        OperationClock clock, PauseDetector pauses, OperationIdAllocator ids, Replica replica, KeyOperations keys,
+        KeyLister lister)
     {
-        _cluster = cluster;
+        _clock = clock;
+        _pauses = pauses;
+        _ids = ids;
         _replica = replica;
         _keys = keys;
-        _lister = new(cluster, key => keys.GetAsync(key, cluster.Clock.Deadline));
+        _lister = lister;
     }
 
     /// <summary>Reads a system key.</summary>
     /// <returns>Found or Absent, both linearizable; Unavailable if no majority answered.</returns>
     public Task<ReadResult> GetAsync(string name, CancellationToken cancellationToken) =>
-        _keys.GetAsync(KeyOf(name), _cluster.Clock.Deadline).WaitAsync(cancellationToken);
+        _keys.GetAsync(KeyOf(name), _clock.Deadline).WaitAsync(cancellationToken);
 
     public async Task<ReadResult> SettleAsync(string name, CancellationToken cancellationToken)
     {
         // The process has just resumed from a pause, which this request may have spent in a socket (rule R163).
-        if (_cluster.Pauses.HasResumed) return new ReadResult.Unavailable(Refusals.Resumed.Reason);
-        return await _keys.ReadByProposingAsync(KeyOf(name), _cluster.Clock.Deadline).WaitAsync(cancellationToken);
+        if (_pauses.HasResumed) return new ReadResult.Unavailable(Refusals.Resumed.Reason);
+        return await _keys.ReadByProposingAsync(KeyOf(name), _clock.Deadline).WaitAsync(cancellationToken);
     }
 
     /// <summary>Reads the local replica's value, without asking others: it may be old, or never be chosen.</summary>
@@ -50,18 +57,18 @@ public sealed class SystemKeys : ISystemStore
         string name, Value value, long? revision, CancellationToken cancellationToken)
     {
         var condition = revision is { } known ? Condition.At(known) : Condition.Absent;
-        return ChangeAsync(name, Change.Set(_cluster.Ids.Next(), value, condition), cancellationToken);
+        return ChangeAsync(name, Change.Set(_ids.Next(), value, condition), cancellationToken);
     }
 
     /// <summary>Writes, whatever the key holds.</summary>
     public Task<Outcome> SetAsync(string name, Value value, CancellationToken cancellationToken) =>
-        ChangeAsync(name, Change.Set(_cluster.Ids.Next(), value), cancellationToken);
+        ChangeAsync(name, Change.Set(_ids.Next(), value), cancellationToken);
 
     /// <summary>Deletes a system key.</summary>
     /// <param name="revision">Null: whatever the key holds.</param>
     /// <returns>ConditionFailed if the key has another revision, or does not exist.</returns>
     public Task<Outcome> DeleteAsync(string name, long? revision, CancellationToken cancellationToken) =>
-        ChangeAsync(name, Change.Delete(_cluster.Ids.Next(), revision), cancellationToken);
+        ChangeAsync(name, Change.Delete(_ids.Next(), revision), cancellationToken);
 
     /// <summary>All keys whose names begin with the prefix, in byte order, each read linearizably.</summary>
     /// <returns>Null if no majority answered.</returns>
@@ -80,7 +87,7 @@ public sealed class SystemKeys : ISystemStore
     }
 
     private Task<Outcome> ChangeAsync(string name, Change change, CancellationToken cancellationToken) =>
-        _keys.ChangeAsync(KeyOf(name), change, _cluster.Clock.Deadline).WaitAsync(cancellationToken);
+        _keys.ChangeAsync(KeyOf(name), change, _clock.Deadline).WaitAsync(cancellationToken);
 
     /// <exception cref="ArgumentException">The name is not valid, or in no range of system keys.</exception>
     private static Key KeyOf(string name) =>

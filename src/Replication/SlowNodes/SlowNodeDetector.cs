@@ -14,8 +14,8 @@ namespace OrleansKv.Replication.SlowNodes;
 /// <param name="isFilling">Whether this node's disk is new, and is still copying the keys.</param>
 /// <param name="sampleSaturation">Whether this node has been short of CPU since the last call.</param>
 internal sealed class SlowNodeDetector(
-    ClusterContext cluster, PeerLinks links, Replica replica, CommitMonitor commits, Func<bool> isFilling,
-    Func<bool> sampleSaturation, ILogger log)
+    ReplicaSet replicas, OperationClock clock, PeerLinks links, Replica replica, CommitMonitor commits,
+    Func<bool> isFilling, Func<bool> sampleSaturation, ILogger log)
 {
     /// <summary>
     /// The longest ping delay that never counts as slow, in thousandths of <c>timing.suspicion</c> (milliseconds by
@@ -60,8 +60,8 @@ internal sealed class SlowNodeDetector(
     /// <summary>The lock for the judges and the verdict.</summary>
     private readonly Lock _gate = new();
     private readonly Dictionary<NodeId, DelayJudge> _answers = [];
-    private readonly DelayJudge _reads = new(HarmlessRead * cluster.Timing.Suspicion);
-    private readonly DelayJudge _commits = new(HarmlessCommit * cluster.Timing.Suspicion);
+    private readonly DelayJudge _reads = new(HarmlessRead * clock.Timing.Suspicion);
+    private readonly DelayJudge _commits = new(HarmlessCommit * clock.Timing.Suspicion);
 
     /// <summary>For each peer, the intervals in a row in which it has reported that it lacks a majority.</summary>
     private readonly Dictionary<NodeId, long> _withoutMajority = [];
@@ -72,13 +72,13 @@ internal sealed class SlowNodeDetector(
     private long _sinceBacklog = BacklogMemory;
 
     /// <summary>The speed measurements that this node sends to its peers.</summary>
-    public SpeedReport Report => _report with { LacksMajority = cluster.Replicas.LacksMajority };
+    public SpeedReport Report => _report with { LacksMajority = replicas.LacksMajority };
 
     /// <summary>The time between two samples. Even an idle link is pinged that often.</summary>
-    private TimeSpan Interval => TimeSpan.FromMilliseconds(cluster.Timing.Suspicion / 2);
+    private TimeSpan Interval => TimeSpan.FromMilliseconds(clock.Timing.Suspicion / 2);
 
     private IEnumerable<PeerLink> VotingPeers =>
-        links.All.Where(link => link.IsVoting && cluster.Replicas.Quorum.Members.Contains(link.Node));
+        links.All.Where(link => link.IsVoting && replicas.Quorum.Members.Contains(link.Node));
 
     public async Task RunAsync(CancellationToken cancellation)
     {
@@ -87,8 +87,8 @@ internal sealed class SlowNodeDetector(
             lock (_gate) Sample();
             UpdateVerdict();
             // Operations that were forwarded before the verdict would otherwise wait until their deadlines.
-            foreach (var link in links.All.Where(cluster.Replicas.Avoids)) link.AbandonForwarded(Interval);
-            await cluster.Clock.PauseAsync((int)Interval.TotalMilliseconds, cancellation);
+            foreach (var link in links.All.Where(replicas.Avoids)) link.AbandonForwarded(Interval);
+            await clock.PauseAsync((int)Interval.TotalMilliseconds, cancellation);
         }
     }
 
@@ -97,24 +97,24 @@ internal sealed class SlowNodeDetector(
     {
         lock (_gate)
         {
-            var before = cluster.Replicas.Slow;
+            var before = replicas.Slow;
             var verdict = Judge() with { CutOff = NodeSet.Of(VotingPeers.Where(IsCutOff).Select(link => link.Node)) };
-            cluster.Replicas.Verdict = verdict;
+            replicas.Verdict = verdict;
             foreach (var node in (verdict.Slow - before).ToArray())
-                Log.NodeSlow(log, cluster.Self, node, verdict.Reasons[node]);
-            foreach (var node in (before - verdict.Slow).ToArray()) Log.NodeNoLongerSlow(log, cluster.Self, node);
+                Log.NodeSlow(log, replicas.Self, node, verdict.Reasons[node]);
+            foreach (var node in (before - verdict.Slow).ToArray()) Log.NodeNoLongerSlow(log, replicas.Self, node);
         }
     }
 
     private SlowVerdict Judge()
     {
-        var reports = new Dictionary<NodeId, SpeedReport> { [cluster.Self] = _report };
+        var reports = new Dictionary<NodeId, SpeedReport> { [replicas.Self] = _report };
         foreach (var link in VotingPeers)
         {
             if (link.Speed is not { } report) return SlowVerdict.None;
             reports[link.Node] = report;
         }
-        return SlowVerdict.Of(reports, cluster.Replicas.Quorum);
+        return SlowVerdict.Of(reports, replicas.Quorum);
     }
 
     private bool IsCutOff(PeerLink link) =>
@@ -127,7 +127,7 @@ internal sealed class SlowNodeDetector(
                 ? _withoutMajority.GetValueOrDefault(link.Node) + 1
                 : 0;
 
-        _explained = replica.LargeTraffic.TakeExplainedDelay(max: 1000L * cluster.Timing.Suspicion);
+        _explained = replica.LargeTraffic.TakeExplainedDelay(max: 1000L * clock.Timing.Suspicion);
 
         // A read that hangs has no duration yet.
         var stuck = replica.Rows.Reads.LongestRunning;
@@ -149,19 +149,19 @@ internal sealed class SlowNodeDetector(
     {
         var peers = _answers.Where(peer => peer.Value is { IsSlow: true, IsAcute: false }).Select(peer => peer.Key);
         var isDiskRecovering = (_reads.IsSlow || _commits.IsSlow) && !_reads.IsAcute && !_commits.IsAcute;
-        return NodeSet.Of(isDiskRecovering ? peers.Append(cluster.Self) : peers);
+        return NodeSet.Of(isDiskRecovering ? peers.Append(replicas.Self) : peers);
     }
 
     /// <returns>The peers that answer late.</returns>
     private NodeSet SampleAnswers(bool isSaturated)
     {
-        var delays = new Dictionary<NodeId, long> { [cluster.Self] = 0 };
+        var delays = new Dictionary<NodeId, long> { [replicas.Self] = 0 };
         foreach (var link in links.All)
         {
             var delay = link.Delays.TakeSample();
             // A silent peer owns no keys anyway, and filling a disk congests its links by design.
             if (link.IsVoting && !link.IsFilling && !isFilling()) delays[link.Node] = (long)delay.TotalMicroseconds;
-            if (!_answers.ContainsKey(link.Node)) _answers[link.Node] = new(HarmlessAnswer * cluster.Timing.Suspicion);
+            if (!_answers.ContainsKey(link.Node)) _answers[link.Node] = new(HarmlessAnswer * clock.Timing.Suspicion);
         }
         var swamped = NodeSet.Of(VotingPeers.Where(link => link.Speed is { IsSwamped: true })
             .Select(link => link.Node));
@@ -171,7 +171,7 @@ internal sealed class SlowNodeDetector(
             var usual = OfMajority(delays, without: peer);
 
             // Ignore load if the peer is about to be suspected. Otherwise its keys would move at each loss of contact.
-            if (delay >= InexcusableAnswer * cluster.Timing.Suspicion) judge.Add(delay, usual);
+            if (delay >= InexcusableAnswer * clock.Timing.Suspicion) judge.Add(delay, usual);
             else judge.Add(delay, usual, _explained, isSaturated || swamped.Contains(peer));
         }
         return NodeSet.Of(_answers.Where(peer => peer.Value.IsSlow).Select(peer => peer.Key));
@@ -186,7 +186,7 @@ internal sealed class SlowNodeDetector(
             if (link.Speed is { } report)
                 others[link.Node] = kind(report).Microseconds is > 0 and var known ? known : AssumedDiskDelay;
         var own = (long?)duration?.TotalMicroseconds;
-        judge.Add(own, OfMajority(others, without: cluster.Self), _explained);
+        judge.Add(own, OfMajority(others, without: replicas.Self), _explained);
         return new(judge.IsIdle ? 0 : own ?? kind(_report).Microseconds, judge.IsSlow);
     }
 
@@ -198,7 +198,7 @@ internal sealed class SlowNodeDetector(
         foreach (var (node, delay) in delays.Where(node => node.Key != without).OrderBy(node => node.Value))
         {
             fastest = fastest.With(node);
-            if (cluster.Replicas.Quorum.IsMet(fastest)) return delay;
+            if (replicas.Quorum.IsMet(fastest)) return delay;
         }
         return null;
     }

@@ -16,7 +16,8 @@ namespace OrleansKv.Replication.Watching;
 /// </remarks>
 /// <param name="progress">How far catch-up has examined each peer.</param>
 internal sealed class ChangeFeed(
-    Replica replica, ClusterContext cluster, WatcherTurns turns, CoalescedReads reads, Func<VersionVector> progress)
+    Replica replica, NodeId self, OperationClock clock, WatcherTurns turns, CoalescedReads reads,
+    Func<VersionVector> progress)
 {
     /// <summary>Changes kept in memory; a watcher that is further behind reads the store.</summary>
     private const int Capacity = 16_384;
@@ -70,7 +71,7 @@ internal sealed class ChangeFeed(
     public int Watchers => Volatile.Read(ref _readers);
 
     /// <summary>Whether the feed has been waiting for the disk for so long that the disk counts as hanging.</summary>
-    public bool Hangs => Volatile.Read(ref _readingSince) <= cluster.Clock.Now - cluster.Timing.Suspicion;
+    public bool Hangs => Volatile.Read(ref _readingSince) <= clock.Now - clock.Timing.Suspicion;
 
     /// <summary>
     /// The sequence number of the latest watermark, a record of how far catch-up had got (see
@@ -91,12 +92,12 @@ internal sealed class ChangeFeed(
         while (true)
         {
             await _wake.Reader.ReadAsync(cancellation);
-            if (cluster.Clock.Now - since >= Window) (since, work) = (cluster.Clock.Now, 0);
+            if (clock.Now - since >= Window) (since, work) = (clock.Now, 0);
             var from = Volatile.Read(ref _end);
             var woken = turns.Requested;
             ReadNew();
             work += ReadWork + (Volatile.Read(ref _end) - from) + ((turns.Requested - woken) / WatchersPerChange);
-            if (work >= WindowWork) await Task.Delay(TimeSpan.FromMilliseconds(Window), cluster.Time, cancellation);
+            if (work >= WindowWork) await Task.Delay(TimeSpan.FromMilliseconds(Window), clock.Time, cancellation);
         }
     }
 
@@ -139,7 +140,7 @@ internal sealed class ChangeFeed(
     public VersionVector Now()
     {
         var peers = progress();
-        return peers.With(cluster.Self, Store.LastChange);
+        return peers.With(self, Store.LastChange);
     }
 
     /// <summary>The changes after a position that concern a watch, once it is that watch's turn.</summary>
@@ -151,8 +152,8 @@ internal sealed class ChangeFeed(
         if (patience > TimeSpan.Zero && TrySleep(subscription, position, epoch) is { } sleeper)
         {
             // Heartbeats that are due together share the cost of waking a thread.
-            if (patience >= LongSleep) patience = SharedTick.After(patience, cluster.Time);
-            using var timeout = cluster.Time.CreateTimer(EndSleep, sleeper, patience, Timeout.InfiniteTimeSpan);
+            if (patience >= LongSleep) patience = SharedTick.After(patience, clock.Time);
+            using var timeout = clock.Time.CreateTimer(EndSleep, sleeper, patience, Timeout.InfiniteTimeSpan);
             using var canceled = cancellation.UnsafeRegister(EndSleep, sleeper);
             await sleeper.Task;
             position = sleeper.Position;
@@ -256,7 +257,7 @@ internal sealed class ChangeFeed(
         while (true)
         {
             var before = Store.LastChange;
-            Volatile.Write(ref _readingSince, cluster.Clock.Now);
+            Volatile.Write(ref _readingSince, clock.Now);
             var page = Store.Changes(_end, Page);
             Volatile.Write(ref _readingSince, long.MaxValue);
             var isWhole = page.Count < Page && Store.LastChange == before;
@@ -290,7 +291,7 @@ internal sealed class ChangeFeed(
                 _end = changed.Change;
             }
             _end = end;
-            if (whole > 0) _watermarks.Add(number, _end, peers, cluster.Clock.Now);
+            if (whole > 0) _watermarks.Add(number, _end, peers, clock.Now);
         }
         foreach (var audience in toScreen) _ = ScreenAsync(audience);
     }

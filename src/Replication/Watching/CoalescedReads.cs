@@ -158,7 +158,8 @@ internal sealed class CoalescedReads(
 /// Reads a key's chosen entry, and makes sure that the entry which this replica held at the start is decided: it is
 /// either reflected in the result, or can no longer be chosen.
 /// </summary>
-internal sealed class SettlingReader(KeyOperations store, Replica replica, ClusterContext cluster)
+internal sealed class SettlingReader(
+    KeyOperations store, Replica replica, ReplicaSet replicas, ITermSource terms, OperationClock clock)
 {
     /// <summary>
     /// The pauses between quorum reads of an undecided key, in milliseconds. The first ones are zero: usually an accept
@@ -172,7 +173,7 @@ internal sealed class SettlingReader(KeyOperations store, Replica replica, Clust
     /// <returns>The chosen entry; null when the key is proven absent.</returns>
     public async Task<Entry?> RunAsync(Key key, CancellationToken cancellation)
     {
-        while (!await replica.Rows.EnsureInMemoryAsync(key, cluster.Clock)) await PauseAsync(LongPause, cancellation);
+        while (!await replica.Rows.EnsureInMemoryAsync(key, clock)) await PauseAsync(LongPause, cancellation);
         var held = replica.ReadLocal(key);
         while (true)
         {
@@ -196,11 +197,11 @@ internal sealed class SettlingReader(KeyOperations store, Replica replica, Clust
     {
         while (true)
         {
-            var ask = new PeerRequest.Ballots([changed.Key]) { ConfigurationEpoch = cluster.Terms.ConfigurationEpoch };
+            var ask = new PeerRequest.Ballots([changed.Key]) { ConfigurationEpoch = terms.ConfigurationEpoch };
             foreach (var pause in Pauses)
             {
-                if (await Majority.AskAsync(cluster, ask, IfReached, cluster.Clock.RoundEnd) is not null) return;
-                if (await peer.AskAsync(ask, cluster) is PeerReply.Ballots held && IfReached(held) is null) return;
+                if (await Majority.AskAsync(replicas, ask, IfReached, clock.RoundEnd) is not null) return;
+                if (await peer.AskAsync(ask, replicas) is PeerReply.Ballots held && IfReached(held) is null) return;
                 await PauseAsync(pause, cancellation);
             }
             if (await store.ReadEntryByProposingAsync(changed.Key) is not null) return;
@@ -216,9 +217,9 @@ internal sealed class SettlingReader(KeyOperations store, Replica replica, Clust
     /// the chosen one may still be chosen later, when watchers have already passed its change number.
     /// </summary>
     private bool IsSettled(Key key, Entry? chosen, EntryHint? held) =>
-        held is null || held.Epoch < ClearEpochs.Of(key, cluster.Terms.Epoch)
+        held is null || held.Epoch < ClearEpochs.Of(key, terms.Epoch)
         || (chosen is not null && !held.Revision.IsAbove(chosen.Revision));
 
     private Task PauseAsync(int milliseconds, CancellationToken cancellation) =>
-        Task.Delay(TimeSpan.FromMilliseconds(milliseconds), cluster.Time, cancellation);
+        Task.Delay(TimeSpan.FromMilliseconds(milliseconds), clock.Time, cancellation);
 }

@@ -13,7 +13,8 @@ namespace OrleansKv.Replication.Watching;
 /// Ending the watch instead would not help an embedded store or a client with one address: they cannot fail over.
 /// </remarks>
 internal sealed class PeerFeeds(
-    IAcceptorStore own, ClusterContext cluster, SettlingReader settling, CoalescedReads reads, CancellationToken stop)
+    IAcceptorStore own, ReplicaSet replicas, OperationClock clock, SettlingReader settling, CoalescedReads reads,
+    CancellationToken stop)
 {
     /// <summary>Milliseconds between two polls of a watcher. A page is requested at most twice as often.</summary>
     public const int Pause = 40;
@@ -33,7 +34,7 @@ internal sealed class PeerFeeds(
     /// <summary>The peers that watchers must follow; empty unless this replica's disk is full.</summary>
     public IReplicaLink[] Needed => own.Room < DiskRoom.Full
         ? []
-        : [.. cluster.Replicas.Links.Skip(1).Where(link => link is { IsVoting: true, IsFilling: false })];
+        : [.. replicas.Links.Skip(1).Where(link => link is { IsVoting: true, IsFilling: false })];
 
     /// <summary>
     /// Returns a cached page of a peer's changes. It never waits, so a silent peer does not delay the changes of the
@@ -60,7 +61,7 @@ internal sealed class PeerFeeds(
     public async Task<PeerPage?> ReadAsync(IReplicaLink peer, long since, long configuration)
     {
         var request = new PeerRequest.Changes(since, Limits.PageKeys) { ConfigurationEpoch = configuration };
-        return await peer.AskAsync(request, cluster) is PeerReply.Changes { Keys: [_, ..] changes }
+        return await peer.AskAsync(request, replicas) is PeerReply.Changes { Keys: [_, ..] changes }
             ? new(peer, configuration, since, changes, own.LastChange)
             : null;
     }
@@ -88,7 +89,7 @@ internal sealed class PeerFeeds(
                 if (_pages.Count == MaxPages) _pages.Dequeue();
                 _pages.Enqueue(page);
             }
-        await cluster.Clock.PauseAsync(Pause / 2, CancellationToken.None);
+        await clock.PauseAsync(Pause / 2, CancellationToken.None);
         lock (_gate) _requested.Remove((peer.Node, since));
     }
 }

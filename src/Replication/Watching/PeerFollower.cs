@@ -33,9 +33,9 @@ internal sealed class PeerFollower(WatchContext context, WatchCursor cursor, Fee
     public async IAsyncEnumerable<WatchEvent> NextAsync(
         IReplicaLink[] peers, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        if (cursor.Token.ConfigurationEpoch != context.Cluster.Terms.ConfigurationEpoch)
+        if (cursor.Token.ConfigurationEpoch != context.Replicas.Terms.ConfigurationEpoch)
         {
-            cursor.Token = cursor.Token with { ConfigurationEpoch = context.Cluster.Terms.ConfigurationEpoch };
+            cursor.Token = cursor.Token with { ConfigurationEpoch = context.Replicas.Terms.ConfigurationEpoch };
             cursor.ResyncReason = "The voters of the cluster have changed while the disk of this node was full.";
             yield break;
         }
@@ -58,7 +58,7 @@ internal sealed class PeerFollower(WatchContext context, WatchCursor cursor, Fee
         var rest = _mayRest ? context.Feed.Watchers / WatchersPerMillisecond : 0;
         _mayRest = !_mayRest;
         var pause = TimeSpan.FromMilliseconds(Math.Max(PeerFeeds.Pause, rest));
-        return Task.Delay(pause, context.Cluster.Time, cancellation);
+        return Task.Delay(pause, context.Clock.Time, cancellation);
     }
 
     /// <summary>

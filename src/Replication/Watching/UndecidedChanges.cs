@@ -14,7 +14,7 @@ namespace OrleansKv.Replication.Watching;
 /// A peer's catch-up stores or supersedes every entry that it examines (rules R31 and R32). So only the changes that no
 /// majority has examined yet are in question, usually those of the last two seconds.
 /// </remarks>
-internal sealed class UndecidedChanges(ClusterContext cluster)
+internal sealed class UndecidedChanges(ReplicaSet replicas, ITermSource terms, OperationClock clock)
 {
     /// <summary>
     /// For each peer, the highest change of this replica that it is known to have examined. Also the lock for the
@@ -44,8 +44,8 @@ internal sealed class UndecidedChanges(ClusterContext cluster)
 
     private long ExaminedByMajority()
     {
-        var quorum = cluster.Replicas.Quorum;
-        var holders = NodeSet.Of(cluster.Self);
+        var quorum = replicas.Quorum;
+        var holders = NodeSet.Of(replicas.Self);
         if (quorum.IsMet(holders)) return long.MaxValue;
         lock (_examined)
         {
@@ -63,24 +63,24 @@ internal sealed class UndecidedChanges(ClusterContext cluster)
     {
         lock (_examined)
         {
-            if (cluster.Clock.Now - _askedAt < cluster.Timing.Ping) return _asking;
-            _askedAt = cluster.Clock.Now;
+            if (clock.Now - _askedAt < clock.Timing.Ping) return _asking;
+            _askedAt = clock.Now;
         }
-        Task[] answers = [.. cluster.Replicas.Links.Skip(1).Where(link => link.IsVoting).Select(AskAsync)];
+        Task[] answers = [.. replicas.Links.Skip(1).Where(link => link.IsVoting).Select(AskAsync)];
         Task first = answers is [] ? Task.CompletedTask : Task.WhenAny(answers);
         lock (_examined) return _asking = first;
     }
 
     private async Task AskAsync(IReplicaLink peer)
     {
-        var ask = new PeerRequest.Copies([]) { ConfigurationEpoch = cluster.Terms.ConfigurationEpoch };
-        if (await peer.AskAsync(ask, cluster) is not PeerReply.Copies reply) return;
+        var ask = new PeerRequest.Copies([]) { ConfigurationEpoch = terms.ConfigurationEpoch };
+        if (await peer.AskAsync(ask, replicas) is not PeerReply.Copies reply) return;
         lock (_examined)
         {
             if (ask.ConfigurationEpoch < _configuration) return;
             if (ask.ConfigurationEpoch > _configuration) _examined.Clear();
             _configuration = ask.ConfigurationEpoch;
-            _examined[peer.Node] = reply.Examined.GetValueOrDefault(cluster.Self);
+            _examined[peer.Node] = reply.Examined.GetValueOrDefault(replicas.Self);
         }
     }
 
@@ -89,12 +89,12 @@ internal sealed class UndecidedChanges(ClusterContext cluster)
     {
         var ask = new PeerRequest.Ballots([.. changes.Select(changed => changed.Key)])
         {
-            ConfigurationEpoch = cluster.Terms.ConfigurationEpoch,
+            ConfigurationEpoch = terms.ConfigurationEpoch,
         };
-        if (await cluster.Replicas.Links[0].AskAsync(ask, cluster) is not PeerReply.Ballots own) return changes;
+        if (await replicas.Links[0].AskAsync(ask, replicas) is not PeerReply.Ballots own) return changes;
         var answers = await Majority.AskAsync(
-            cluster, ask, reply => reply is PeerReply.Ballots held && held.Held.Count == changes.Count ? held : null,
-            cluster.Clock.RoundEnd, own);
+            replicas, ask, reply => reply is PeerReply.Ballots held && held.Held.Count == changes.Count ? held : null,
+            clock.RoundEnd, own);
         return answers is null
             ? changes
             : [.. changes.Where((_, i) => answers.Any(answer => answer.Held[i].Accepted != own.Held[i].Accepted))];

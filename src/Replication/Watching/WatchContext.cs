@@ -1,6 +1,8 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Listing;
+using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Replicas;
 using OrleansKv.Storage;
 
@@ -8,12 +10,11 @@ namespace OrleansKv.Replication.Watching;
 
 /// <summary>The services that all watchers of a node share.</summary>
 internal sealed record WatchContext(
-    Replica Replica, ClusterContext Cluster, ChangeFeed Feed, PeerFeeds Peers, CoalescedReads Reads, KeyLister Lister,
-    WatcherTurns Turns)
+    Replica Replica, ChangeFeed Feed, PeerFeeds Peers, CoalescedReads Reads, KeyLister Lister, WatcherTurns Turns,
+    UndecidedChanges Undecided, ReplicaSet Replicas, OperationClock Clock, StoreTime StoreTime, ClockSteps Steps,
+    PolicyCopy Policies, LockResolver Locks)
 {
     public IAcceptorStore Store => Replica.Store;
-
-    public UndecidedChanges Undecided { get; } = new(Cluster);
 
     /// <summary>
     /// Limits how many snapshot pages are read concurrently. Each may hold a large entry until a peer confirms it.
@@ -32,5 +33,5 @@ internal sealed record WatchContext(
     }
 
     public Task PauseAsync(CancellationToken cancellation) =>
-        Task.Delay(TimeSpan.FromMilliseconds(100), Cluster.Time, cancellation);
+        Task.Delay(TimeSpan.FromMilliseconds(100), Clock.Time, cancellation);
 }

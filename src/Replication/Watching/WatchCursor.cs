@@ -1,5 +1,4 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Reads;
 using OrleansKv.Replication.Peers;
 
@@ -28,10 +27,10 @@ internal sealed class WatchCursor
         _context = context;
         Subscription = subscription;
         Token = start;
-        LastEventAt = context.Cluster.Clock.Now;
+        LastEventAt = context.Clock.Now;
         StaleUpTo = context.Reads.Ticket;
         var isNew = query.Token is null;
-        _stepsBack = Cluster.Steps.StepsBack;
+        _stepsBack = _context.Steps.StepsBack;
         // An ordinary watch's token has no start time, so a history watch that resumes from one starts at time 0.
         if (query.History) _trail = isNew ? TrailFromNow() : new(start.Trail ?? new(From: 0, []));
         _watermarksAfter = isNew ? context.Feed.WatermarkNumber : long.MaxValue;
@@ -62,16 +61,14 @@ internal sealed class WatchCursor
     public long LastEventAt { get; private set; }
 
     /// <summary>The change number of this replica up to which everything has been delivered.</summary>
-    public long Position => Token.Positions[Cluster.Self];
-
-    private ClusterContext Cluster => _context.Cluster;
+    public long Position => Token.Positions[_context.Replicas.Self];
 
     /// <summary>
     /// Whether the clocks were set back during a history watch. New revisions could then look older than the watch, and
     /// be skipped (rule R152).
     /// </summary>
-    private bool SpansAStepBack => _trail is not null && (_stepsBack != Cluster.Steps.StepsBack
-        || FutureTimes.IsAhead(_trail.Position.From, Cluster.StoreTime.Median.Latest));
+    private bool SpansAStepBack => _trail is not null && (_stepsBack != _context.Steps.StepsBack
+        || FutureTimes.IsAhead(_trail.Position.From, _context.StoreTime.Median.Latest));
 
     /// <summary>
     /// The values that were delivered, by which renewals are recognized; null unless the watch skips renewals.
@@ -92,7 +89,7 @@ internal sealed class WatchCursor
     {
         ResyncReason = null;
         _delivered.Clear();
-        _stepsBack = Cluster.Steps.StepsBack;
+        _stepsBack = _context.Steps.StepsBack;
         Values?.Forget(Subscription.Seat);
         if (_trail is not null) _trail = TrailFromNow();
         _watermarksAfter = _context.Feed.WatermarkNumber;
@@ -100,7 +97,7 @@ internal sealed class WatchCursor
         {
             Positions = _context.Feed.Now(),
             After = "",
-            Epoch = Math.Max(Token.Epoch, Cluster.Terms.Epoch),
+            Epoch = Math.Max(Token.Epoch, _context.Replicas.Terms.Epoch),
         };
         return NewEvent(WatchKind.Resync, reason: reason);
     }
@@ -120,19 +117,20 @@ internal sealed class WatchCursor
     public IEnumerable<WatchEvent> RevisionsOf(Key key, Entry? entry, string? after)
     {
         if (_trail is null || entry is null || entry.Epoch < ClearEpochs.Of(key, Token.Epoch)) return [];
-        var history = HistoryRules.Visible(entry, Cluster.Policies.Last.RuleOf(key), Cluster.StoreTime.Median.Earliest);
+        var history = HistoryRules.Visible(
+            entry, _context.Policies.Last.RuleOf(key), _context.StoreTime.Median.Earliest);
         return history is null ? [] : _trail.EventsOf(key, entry, history).Select(WithToken);
 
         WatchEvent WithToken(WatchEvent revision) => revision with { Token = NextToken(Token with { After = after }) };
     }
 
-    private RevisionTrail TrailFromNow() => new(new(Cluster.StoreTime.Median.Earliest, []));
+    private RevisionTrail TrailFromNow() => new(new(_context.StoreTime.Median.Earliest, []));
 
     /// <summary>Records that this replica's changes up to the given number have been delivered.</summary>
     public void Advance(long change)
     {
         var positions = Token.Positions;
-        if (change > positions[Cluster.Self]) positions = positions.With(Cluster.Self, change);
+        if (change > positions[_context.Replicas.Self]) positions = positions.With(_context.Replicas.Self, change);
         if (_context.Feed.ReachedBy(change, _watermarksAfter) is { } peers) positions = positions.Merge(peers);
         if (!ReferenceEquals(positions, Token.Positions)) Token = Token with { Positions = positions };
     }
@@ -151,7 +149,7 @@ internal sealed class WatchCursor
         if (epoch <= Token.Epoch || Interest.IsOfApplication) return null;
 
         // Until a majority has stored the clear, a read could still return keys that the watch reported as gone.
-        while (!await Majority.InstallAsync(Cluster, epoch)) await _context.PauseAsync(cancellation);
+        while (!await Majority.InstallAsync(_context.Replicas, epoch)) await _context.PauseAsync(cancellation);
         Token = Token with { Epoch = epoch };
         Values?.Forget(Subscription.Seat);
         return NewEvent(WatchKind.Clear, epoch);
@@ -175,7 +173,7 @@ internal sealed class WatchCursor
 
     private string NextToken(WatchToken token)
     {
-        LastEventAt = Cluster.Clock.Now;
+        LastEventAt = _context.Clock.Now;
         return (token.Trail == _trail?.Position ? token : token with { Trail = _trail?.Position }).Encode();
     }
 }

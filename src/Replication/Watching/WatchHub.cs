@@ -1,8 +1,10 @@
 using System.Runtime.CompilerServices;
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Diagnostics;
-using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Operations.Listing;
+using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Replicas;
 using OrleansKv.Storage;
 
@@ -18,7 +20,8 @@ public sealed class WatchHub : IWatchable, IDisposable
     private const int Patience = 3;
 
     private readonly Replica _replica;
-    private readonly ClusterContext _cluster;
+    private readonly ReplicaSet _replicas;
+    private readonly OperationClock _clock;
     private readonly Func<ClusterConfiguration?> _configuration;
     private readonly Func<bool> _isStalled;
     private readonly CancellationTokenSource _stop = new();
@@ -36,15 +39,21 @@ public sealed class WatchHub : IWatchable, IDisposable
     /// </param>
     /// <param name="isStalled">Whether no change can arrive: there is no majority, or the disk hangs.</param>
     internal WatchHub(
-        Replica replica, NodeOperations operations, ClusterContext cluster, Func<ClusterConfiguration?> configuration,
-        Func<bool> isStalled)
+        Replica replica, KeyOperations keys, KeyLister lister, ReplicaSet replicas, ITermSource terms,
+        OperationClock clock, StoreTime storeTime, ClockSteps steps, LockResolver locks, PolicyCopy policyCopy,
+        Func<ClusterConfiguration?> configuration, Func<bool> isStalled)
     {
-        (_replica, _cluster, _configuration) = (replica, cluster, configuration);
+        _replica = replica;
+        _replicas = replicas;
+        _clock = clock;
+        _configuration = configuration;
         _isStalled = isStalled;
-        var settling = new SettlingReader(operations.Keys, replica, cluster);
+        var settling = new SettlingReader(keys, replica, replicas, terms, clock);
         _reads = new(settling.RunAsync, () => replica.Store.LastChange, _stop.Token) { Turns = _turns };
-        var peers = new PeerFeeds(replica.Store, cluster, settling, _reads, _stop.Token);
-        _context = new(replica, cluster, NewFeed(), peers, _reads, operations.Lister, _turns);
+        var peers = new PeerFeeds(replica.Store, replicas, clock, settling, _reads, _stop.Token);
+        _context = new(
+            replica, NewFeed(), peers, _reads, lister, _turns, new UndecidedChanges(replicas, terms, clock), replicas,
+            clock, storeTime, steps, policyCopy, locks);
     }
 
     /// <summary>Whether a watch that resumes with this token continues a snapshot.</summary>
@@ -96,7 +105,7 @@ public sealed class WatchHub : IWatchable, IDisposable
 
     private bool IsStalled() => _isStalled() || _context.Feed.Hangs;
 
-    private ChangeFeed NewFeed() => new(_replica, _cluster, _turns, _reads, CatchUpProgress);
+    private ChangeFeed NewFeed() => new ChangeFeed(_replica, _replicas.Self, _clock, _turns, _reads, CatchUpProgress);
 
     /// <summary>Runs the feed. A restart replaces it and ends its watches, which resume from their tokens.</summary>
     private Task RunFeedAsync(CancellationToken cancellation)
@@ -115,16 +124,16 @@ public sealed class WatchHub : IWatchable, IDisposable
     {
         if (_configuration() is not { } configuration)
             return new WatchOpening.Unavailable(
-                $"{_cluster.Self} has no vote, or has not caught up yet: use another node.");
-        if (_stop.IsCancellationRequested) return new WatchOpening.Unavailable($"{_cluster.Self} is stopping.");
-        if (_cluster.Replicas.LacksMajority)
+                $"{_replicas.Self} has no vote, or has not caught up yet: use another node.");
+        if (_stop.IsCancellationRequested) return new WatchOpening.Unavailable($"{_replicas.Self} is stopping.");
+        if (_replicas.LacksMajority)
             return new WatchOpening.Unavailable(
-                $"{_cluster.Self} reaches no majority of the replicas: check the other nodes and the network.");
+                $"{_replicas.Self} reaches no majority of the replicas: check the other nodes and the network.");
         if (_stalledTicks > Patience && IsStalled())
-            return new WatchOpening.Unavailable($"{_cluster.Self} reaches too few voters, or its disk hangs.");
+            return new WatchOpening.Unavailable($"{_replicas.Self} reaches too few voters, or its disk hangs.");
         if (Count >= MaxWatchers)
             return new WatchOpening.Unavailable(
-                $"{_cluster.Self} already has {MaxWatchers} watches: use another node, or raise maxWatchers.");
+                $"{_replicas.Self} already has {MaxWatchers} watches: use another node, or raise maxWatchers.");
         if (query.Token is null) return new WatchOpening.Opened(EnumerateAsync(query, null, null));
         if (WatchToken.Decode(query.Token) is not { } token)
             return new WatchOpening.Gone(
@@ -137,11 +146,11 @@ public sealed class WatchHub : IWatchable, IDisposable
     /// <summary>Why the changes since the token cannot be delivered; null when they can.</summary>
     private string? WhyNotFrom(WatchToken token, ClusterConfiguration configuration)
     {
-        var position = token.Positions[_cluster.Self];
+        var position = token.Positions[_replicas.Self];
         if (token.ConfigurationEpoch != configuration.ConfigurationEpoch)
             return "The voters of the cluster have changed since the watch token was issued.";
         if (position > _replica.Store.LastChange)
-            return $"The watch token names a position that {_cluster.Self} has not reached.";
+            return $"The watch token names a position that {_replicas.Self} has not reached.";
         return position < _replica.Store.ErasedUpTo
             ? "The watch token is too old: deletions since it was issued have been erased."
             : null;
@@ -205,9 +214,9 @@ public sealed class WatchHub : IWatchable, IDisposable
     {
         var positions = VersionVector.None;
         var configuration = _configuration();
-        foreach (var link in _cluster.Replicas.Links)
+        foreach (var link in _replicas.Links)
         {
-            if (link.Node == _cluster.Self || configuration?.DiskOf(link.Node) is not { } disk) continue;
+            if (link.Node == _replicas.Self || configuration?.DiskOf(link.Node) is not { } disk) continue;
             var change = _replica.Store.Progress(link.Node, disk);
             if (change > 0) positions = positions.With(link.Node, change);
         }

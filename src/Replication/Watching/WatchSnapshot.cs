@@ -1,7 +1,6 @@
 using System.Runtime.CompilerServices;
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Operations.Listing;
-using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Operations.Reads;
 using OrleansKv.Replication.Peers;
 
@@ -48,7 +47,7 @@ internal sealed class WatchSnapshot(WatchContext context, WatchCursor cursor, Fe
                     var key = candidate.Key;
                     var entry = candidate.Chosen ?? await context.ReadAsync(key, 0, ticket, cancellation);
                     if (entry is { Lock: not null }) entry = await CaughtUpAsync(key, entry, cancellation);
-                    if (entry is not null && (entry.IsTombstone || context.Cluster.StoreTime.IsDue(entry)))
+                    if (entry is not null && (entry.IsTombstone || context.StoreTime.IsDue(entry)))
                         entry = null;
 
                     // The clear event's token must not be past the key yet, or a resumed watch would skip the key.
@@ -79,15 +78,15 @@ internal sealed class WatchSnapshot(WatchContext context, WatchCursor cursor, Fe
     private async Task<Entry?> CaughtUpAsync(Key key, Entry locked, CancellationToken cancellation)
     {
         ProvenEntry? visible;
-        while ((visible = await LockResolver.VisibleAsync(
-            context.Cluster, key, locked, context.Cluster.Clock.Deadline, async () => new(await ReadAsync()))) is null)
+        while ((visible = await context.Locks.VisibleAsync(
+            key, locked, context.Clock.Deadline, async () => new(await ReadAsync()))) is null)
             await context.PauseAsync(cancellation);
         if (visible.Entry?.Revision == locked.Revision) return locked;
         while (true)
         {
             var entry = await ReadAsync();
             if (entry?.Lock != locked.Lock) return entry;
-            await Task.Delay(TimeSpan.FromMilliseconds(ReleasePause), context.Cluster.Time, cancellation);
+            await Task.Delay(TimeSpan.FromMilliseconds(ReleasePause), context.Clock.Time, cancellation);
         }
 
         ValueTask<Entry?> ReadAsync() => context.ReadAsync(key, 0, context.Reads.Ticket, cancellation);

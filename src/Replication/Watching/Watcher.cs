@@ -24,7 +24,7 @@ internal sealed class Watcher
         _feed = new(context, _cursor);
         _peers = new(context, _cursor, _feed);
         _snapshot = new(context, _cursor, _feed);
-        _heartbeat = query.Heartbeat ?? context.Cluster.Timing.Heartbeat;
+        _heartbeat = query.Heartbeat ?? context.Clock.Timing.Heartbeat;
         _isNew = query.Token is null;
     }
 
@@ -58,7 +58,7 @@ internal sealed class Watcher
     {
         while (_cursor.ResyncReason is null)
         {
-            var rest = _heartbeat - (_context.Cluster.Clock.Now - _cursor.LastEventAt);
+            var rest = _heartbeat - (_context.Clock.Now - _cursor.LastEventAt);
             if (rest <= 0) yield return _cursor.NewEvent(WatchKind.Idle);
             else await foreach (var change in NextWithin(rest)) yield return change;
         }

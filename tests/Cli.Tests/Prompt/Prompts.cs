@@ -104,7 +104,9 @@ public class Prompts
     {
         Assert.Equal(new StoreCommand.Write("n", Change.Increment(default, 1)), Store("INCR n"));
         Assert.Equal(new StoreCommand.Write("n", Change.Increment(default, -5)), Store("decr n 5"));
-        Assert.Equal(new StoreCommand.Write("k", Change.Touch(default, 0) with { TimeToLive = TimeSpan.FromMilliseconds(60_000) }), Store("TOUCH k 60"));
+        Assert.Equal(new StoreCommand.Write(
+            "k",
+            Change.Touch(default, 0) with { TimeToLive = TimeSpan.FromMilliseconds(60_000) }), Store("TOUCH k 60"));
         Assert.Equal(new StoreCommand.Write("k", Change.Touch(default, 0)), Store("PERSIST k"));
         Assert.Equal(new StoreCommand.TimeToLive("k"), Store("TTL k"));
         Assert.Equal(new StoreCommand.Watch("p"), Store("WATCH p"));
@@ -115,7 +117,9 @@ public class Prompts
         Assert.Equal(["a", "b"], Assert.IsType<StoreCommand.SetMany>(Store("MSET a 1 b 2")).Pairs.Select(p => p.Key));
         Assert.Equal(new StoreCommand.Write("k", Change.Delete(default, 7)), Store("DEL k REV 7"));
         var set = Assert.IsType<StoreCommand.Write>(Store("SET k '{}' TYPE application/json REV 7 EX 9")).Change;
-        Assert.Equal((Condition.At(7), 9000, Value.Json), (set.Condition, set.TimeToLive.WholeMilliseconds(), set.Value!.ContentType));
+        Assert.Equal(
+            (Condition.At(7), 9000, Value.Json),
+            (set.Condition, set.TimeToLive.WholeMilliseconds(), set.Value!.ContentType));
         Assert.Equal(new Line.Timing(true), Parse("TIMING on"));
         Assert.Equal("SET", Assert.IsType<Line.Help>(Parse("help set")).About!.Name);
     }

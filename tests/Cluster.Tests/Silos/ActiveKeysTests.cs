@@ -95,8 +95,8 @@ public sealed class ActiveKeysTests(SiloCluster cluster) : SiloTest(cluster)
 
     /// <summary>After a start, and after the clear of another test, each key needs a prepare for a moment.</summary>
     private bool HasShareTerm(SiloNode node) =>
-        node.Host.Cluster.Share is { Request.Scope: ShareScope.AllKeys } share
-        && Cluster.Nodes.All(any => share.IsValid(any.Host.Cluster.Terms));
+        node.Host.Services.OwnShare.Term is { Request.Scope: ShareScope.AllKeys } share
+        && Cluster.Nodes.All(any => share.IsValid(any.Host.Services.Terms));
 
     /// <summary>Its own replica need not be among the majority that answered first.</summary>
     private static async Task<Ballot> StoredAsync(SiloNode node, string key, Ballot above)

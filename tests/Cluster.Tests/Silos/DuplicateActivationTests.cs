@@ -36,11 +36,11 @@ public sealed class DuplicateActivationTests(SiloCluster cluster) : SiloTest(clu
 
         await Task.WhenAll(Cluster.Nodes.Take(2).Select(async node =>
         {
-            using var proposer = new KeyProposer(key, node.Host.Cluster);
-            var operations = new KeyOperations(node.Host.Cluster, proposer);
+            using var proposer = node.Host.Services.ProposerFactory.Create(key);
+            var operations = node.Host.Services.NewKeyOperations(proposer);
             await history.IncrementAsync(
-                $"{node.Id}", Increments, () => operations.ReadByProposingAsync(key, node.Host.Cluster.Clock.Deadline),
-                (text, at) => operations.ChangeAsync(key, ConditionalSet(text, at), node.Host.Cluster.Clock.Deadline));
+                $"{node.Id}", Increments, () => operations.ReadByProposingAsync(key, node.Host.Clock.Deadline),
+                (text, at) => operations.ChangeAsync(key, ConditionalSet(text, at), node.Host.Clock.Deadline));
         }));
 
         history.AssertHolds(await Cluster.Nodes[2].ReadAsync(key.Text));

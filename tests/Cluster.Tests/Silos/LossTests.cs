@@ -122,7 +122,7 @@ public sealed class LossTests(SiloCluster cluster, ITestOutputHelper output)
         await Cluster.KillSiloAsync(dead);
         await Cluster.AgreeOnOwnersAsync(b.Id, c.Id);
 
-        Assert.All(b.Host.Cluster.Replicas.Links, link => Assert.True(link.IsVoting));
+        Assert.All(b.Host.Replicas.Links, link => Assert.True(link.IsVoting));
         foreach (var node in Cluster.Nodes) Assert.Equal(c.OwnerOf(key), await ProposerAsync(node, key));
         Assert.Equal(c.OwnerOf(key), Assert.Single(await Cluster.ActivationsAsync(key)).Id);
 

@@ -13,7 +13,7 @@ public sealed class PauseTests(SiloCluster cluster) : SiloTest(cluster)
     public async Task Changes_of_Orleans_clients_that_may_have_waited_during_a_pause_are_not_applied()
     {
         var node = Cluster.Nodes[1];
-        var pauses = node.Host.Cluster.Pauses;
+        var pauses = node.Host.Pauses;
         var key = Cluster.NewKey(node.Id);
         var (grain, store) = (node.Grains.GetGrain<IKeyGrain>(key), node.Grains.GetStore());
         await grain.SetAsync("before");

@@ -23,7 +23,7 @@ public sealed class NodesWithoutSilos : IAsyncLifetime
 
     public Task ReadyAsync() => Poll.UntilAsync(
         "the replicas form a cluster",
-        () => Nodes.All(node => node.Host.IsReady && node.Host.Cluster.Replicas.Links.All(link => link.IsVoting)));
+        () => Nodes.All(node => node.Host.IsReady && node.Host.Replicas.Links.All(link => link.IsVoting)));
 
     public async Task DisposeAsync()
     {

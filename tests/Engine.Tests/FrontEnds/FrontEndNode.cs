@@ -65,7 +65,7 @@ public sealed class FrontEndNode : IAsyncLifetime, ILocalEngine, IStoreSilos
         var tokens = new MemorySystem();
         tokens.Add((Admin, Role.Admin, []), (Reader, Role.Read, []), (Limited, Role.Write, ["mine/"]));
         Store = new(_replica.Store);
-        Engine = new(Store, _replica.Watches, _replica.Ids, new(), _replica.Cluster.StoreTime, tokens);
+        Engine = new(Store, _replica.Watches, _replica.Ids, new(), _replica.StoreTime, tokens);
         await _replica.StartAsync();
         await Task.WhenAll(ServeAsync(), StartSiloAsync());
         await Poll.UntilAsync(
@@ -129,7 +129,7 @@ public sealed class FrontEndNode : IAsyncLifetime, ILocalEngine, IStoreSilos
                 builder.WebHost.ConfigureKestrel(kestrel => kestrel.Listen(
                     IPEndPoint.Parse(_address.Redis!), listen => listen.UseHttps(certificate).UseRedis()));
                 builder.Services.AddRedis(
-                    new(() => _replica.Cluster.StoreTime.OwnUnixNow, _ => _ => { }), _replica.Messages,
+                    new(() => _replica.StoreTime.OwnUnixNow, _ => _ => { }), _replica.Messages,
                     new(NullLoggerFactory.Instance));
             },
         };

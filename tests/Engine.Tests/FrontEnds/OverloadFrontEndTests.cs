@@ -99,7 +99,7 @@ public sealed class OverloadFrontEndTests(FrontEndNode node) : IDisposable
         var change = calls.ChangeAsync(Key.From("canceled"), Change.Set(default, Text), impatient.Token).AsTask();
         await impatient.CancelAsync();
         work.SetResult();
-        Assert.IsType<WriteResult.Committed>((await change.Soon()).OrThrow());
+        Assert.IsType<Outcome.Committed>((await change.Soon()).OrThrow());
     }
 
     [Fact]

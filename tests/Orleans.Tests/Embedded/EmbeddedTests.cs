@@ -334,7 +334,7 @@ public sealed class EmbeddedTests : IAsyncLifetime, ILoggerProvider
         // The others reach it, but it has wrong addresses for them, and no vote before they have answered it.
         var unused = ($"127.0.0.1:{_ports + 3}", $"127.0.0.1:{_ports + 4}");
         var waiting = Build(2, 3, o => (o.Nodes[0], o.Nodes[1]) = unused).StartAsync(stop.Token);
-        foreach (var link in silos[..2].Select(silo => NodeOf(silo).Host.Cluster.Replicas.Links[2]))
+        foreach (var link in silos[..2].Select(silo => NodeOf(silo).Host.Replicas.Links[2]))
             await Poll.UntilAsync("C is up", () => link is { IsReachable: true, IsVoting: false });
 
         await silos[0].StopAsync().Soon();

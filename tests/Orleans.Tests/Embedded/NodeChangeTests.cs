@@ -198,7 +198,7 @@ public sealed class NodeChangeTests(ITestOutputHelper output) : IAsyncLifetime, 
     private string Names(string silos) => string.Join(", ", silos.Select(silo => $"{silo} ({Entry(silo)})"));
 
     private string Voters(char silo) =>
-        $"{_silos[silo].Host.Services.GetRequiredService<EmbeddedNode>().Host.Cluster.Replicas.Quorum.Members}";
+        $"{_silos[silo].Host.Services.GetRequiredService<EmbeddedNode>().Host.Replicas.Quorum.Members}";
 
     private string Logs() => string.Join('\n', _log.Lines);
 

@@ -148,7 +148,7 @@ public sealed class CensusComparisonTests : IDisposable
         var peers = new List<(IReplicaLink, PeerReply.Heads)>();
         foreach (var link in links)
             peers.Add((link, HandoverScan.Heads(link.Store, request) with { IsSorted = _isSorted }));
-        var comparison = new CensusComparison(_replica, _bench.Cluster, request, firstWindow: 2);
+        var comparison = new CensusComparison(_replica, _bench.Replicas, _bench.Clock, request, firstWindow: 2);
         return _bench.PassUntilAsync(comparison.FindDifferencesAsync(peers, default), step: 50);
     }
 }

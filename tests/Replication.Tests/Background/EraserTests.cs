@@ -13,8 +13,8 @@ public sealed class EraserTests : IDisposable
 
     public EraserTests()
     {
-        _tombstones = new(_three.Cluster, _three.Maintenance);
-        _eraser = new(_three.Own, _tombstones, _three.Cluster);
+        _tombstones = new(_three.Replicas, _three.Terms, _three.Maintenance);
+        _eraser = new(_three.Own, _tombstones, _three.Self, _three.Terms, _three.Clock);
     }
 
     public void Dispose() => _three.Dispose();
@@ -80,7 +80,7 @@ public sealed class EraserTests : IDisposable
         Assert.NotNull(_three.Row(0, key));
         Assert.False(_three.Row(2, key)!.Entry!.IsTombstone);
 
-        _three.Time.Advance(TimeSpan.FromMilliseconds(_three.Cluster.Timing.Round));
+        _three.Time.Advance(TimeSpan.FromMilliseconds(_three.Clock.Timing.Round));
         await WalkAsync();
         Assert.All(Enumerable.Range(0, 3), replica => Assert.Null(_three.Row(replica, key)));
     }
@@ -125,11 +125,11 @@ public sealed class EraserTests : IDisposable
         var key = Kept("k");
         await _three.SetAsync(key);
         await _three.ConvergeAsync(key);
-        Assert.True(await Majority.InstallAsync(_three.Cluster, 2));
+        Assert.True(await Majority.InstallAsync(_three.Replicas, 2));
         await _three.SetAsync(Kept("later"));
         _three.Cut(1);
         _three.Cut(2);
-        var cleared = new ClearedRowEraser(_three.Own, _three.Cluster);
+        var cleared = new ClearedRowEraser(_three.Own, _three.Replicas, _three.Terms);
         while (await cleared.WalkAsync())
         {
             // Page by page.
@@ -148,7 +148,7 @@ public sealed class EraserTests : IDisposable
         var ballot = new Ballot(1, new(1), 1, 1);
         for (var i = 0; i < Rows; i++) await AcceptAsync($"old{i}", ballot, epoch: 1);
         await _three.HandleAsync(0, new Request.InstallEpoch(2));
-        var cleared = new ClearedRowEraser(_three.Own, _three.Cluster);
+        var cleared = new ClearedRowEraser(_three.Own, _three.Replicas, _three.Terms);
         Assert.True(await cleared.WalkAsync());
         await AcceptAsync("new", ballot, epoch: 2);
         var last = Key.From($"old{Rows - 1}");

@@ -66,10 +66,13 @@ public sealed class ExpirerTests : IAsyncLifetime
         var keys = Enumerable.Range(0, 13).Select(i => Key.From($"k{i}")).ToArray();
         foreach (var key in keys)
             await bench.Store.ChangeAsync(
-                key, OrleansKv.Change.Set(bench.Cluster.Ids.Next(), Bench.Text("1"), expiresAt: 1),
-                bench.Cluster.Clock.Deadline);
+                key, OrleansKv.Change.Set(bench.Ids.Next(), Bench.Text("1"), expiresAt: 1),
+                bench.Clock.Deadline);
         await Poll.UntilAsync("the replica has all", () => keys.All(key => bench.Row(0, key)?.Entry is not null));
-        var expirer = new Expirer(bench.OwnReplica, bench.Maintenance, bench.Cluster, bound: 4);
+        var expirer = new Expirer(
+            bench.OwnReplica, bench.Maintenance, bench.Role, bench.Replicas, bench.Clock, bench.StoreTime,
+            bench.Services.Steps, bench.Services.QuorumReader, bench.Services.PolicyCopy, bench.Services.RetryLog,
+            bench.Services.Report, bound: 4);
         // A turn takes what it knows; the others are found by the walks between.
         using var stop = new CancellationTokenSource();
         var running = expirer.RunAsync(stop.Token);

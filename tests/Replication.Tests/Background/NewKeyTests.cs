@@ -12,7 +12,7 @@ public sealed class NewKeyTests : IDisposable
 
     private readonly ThreeReplicas _three = new();
 
-    public NewKeyTests() => _three.Cluster.Share =
+    public NewKeyTests() => _three.Services.OwnShare.Term =
         new(new(_three.Epoch, _three.NewTerm(), Voters), _three.ConfigurationEpoch, revision: 0);
 
     public void Dispose() => _three.Dispose();
@@ -33,8 +33,8 @@ public sealed class NewKeyTests : IDisposable
         await _three.HandleAsync(2, higher);
         _three.Delay(2);
         Assert.IsType<Outcome.Committed>(await _three.SetAsync(Mine));
-        Assert.False(_three.Cluster.Share!.IsDoubted);
+        Assert.False(_three.Services.OwnShare.Term!.IsDoubted);
         _three.Mend(2);
-        await Poll.UntilAsync("the share term is doubted", () => _three.Cluster.Share.IsDoubted);
+        await Poll.UntilAsync("the share term is doubted", () => _three.Services.OwnShare.Term.IsDoubted);
     }
 }

@@ -270,12 +270,12 @@ public sealed class PeerCatchUpTests : IAsyncDisposable
         _own.PutAll(Samples.Keys(_had = 2000), 1, "x");
         Theirs.PutAll(Samples.Keys(_had + Missed), 1, "x");
         _catchUp = Make(Rate);
-        var began = _bench.Cluster.Clock.Now;
+        var began = _bench.Clock.Now;
         Start();
         await PassUntilAsync(
             () =>
             {
-                var allowed = Burst + (Rate * (_bench.Cluster.Clock.Now - began) / 1000);
+                var allowed = Burst + (Rate * (_bench.Clock.Now - began) / 1000);
                 Assert.InRange(Fetched, 0, allowed + 16);
                 return _catchUp.IsCaughtUp;
             },
@@ -318,7 +318,7 @@ public sealed class PeerCatchUpTests : IAsyncDisposable
     private PeerCatchUp Make(int recordsPerSecond = 0, bool beginsSorted = false) => new(
         Peer, Theirs.Identity.DiskId,
         () => new PeerStatus(true, Theirs.LastChange, 0, 0, 0, Theirs.State.Epoch, false), _replica, RepairAsync,
-        _bench.Cluster, new(recordsPerSecond, _bench.Cluster.Time, () => 0))
+        _bench.Replicas, _bench.Terms, _bench.Clock, new(recordsPerSecond, _bench.Clock.Time, () => 0))
     {
         BeginsSorted = () => beginsSorted,
         PageRows = 16,
@@ -350,7 +350,7 @@ public sealed class PeerCatchUpTests : IAsyncDisposable
         what, () =>
         {
             if (condition()) return true;
-            _bench.Pass(_bench.Cluster.Timing.CatchUp);
+            _bench.Pass(_bench.Clock.Timing.CatchUp);
             return false;
         });
 }

@@ -27,7 +27,8 @@ public sealed class ReplicaComparisonTests
                 starts.Add(digest.After);
                 return new PeerReply.Digest(1, store.Digest(digest.After, digest.UpTo));
             };
-        var comparison = new ReplicaComparison(bench.Cluster, (_, _) => Task.FromResult(true), 1) { Rate = 1L << 40 };
+        var comparison = new ReplicaComparison(
+            bench.Role, bench.Replicas, bench.Clock, (_, _) => Task.FromResult(true), 1) { Rate = 1L << 40 };
         await comparison.RunAsync(Samples.Key(start).Text, default).Soon();
         Assert.Equal(Samples.Key(start).Text, starts[0]);
         Assert.Equal(1200, comparison.Status(default).Keys);
@@ -50,7 +51,8 @@ public sealed class ReplicaComparisonTests
                     1, new Dictionary<NodeId, long>(), new StoredCopy[link.Node == Bench.A ? keys.Length : entries]),
                 _ => null,
             };
-        var comparison = new ReplicaComparison(bench.Cluster, (_, _) => Task.FromResult(true), 2) { Rate = 1 << 20 };
+        var comparison = new ReplicaComparison(
+            bench.Role, bench.Replicas, bench.Clock, (_, _) => Task.FromResult(true), 2) { Rate = 1 << 20 };
         var error = await Assert.ThrowsAsync<IOException>(() => comparison.RunAsync(null, default).Soon());
         Assert.Contains("answered for different keys", error.Message, StringComparison.Ordinal);
     }

@@ -113,7 +113,7 @@ public sealed class ScrubberTests : IAsyncDisposable
 
     private void Start() => _running = _scrubber.RunAsync(_stop.Token);
 
-    private Scrubber Make() => new(_store, _bench.Cluster, Rate, _log, _fatal.Add);
+    private Scrubber Make() => new(_store, _bench.Self, _bench.Clock, Rate, _log, _fatal.Add);
 
     private RocksStore Open(StoreOptions? options = null) =>
         RocksStore.Open(_folder.Path, Samples.A, options ?? new() { CacheBytes = 0 });

@@ -156,7 +156,8 @@ public sealed class SortedCopyTests : IDisposable
 
     /// <param name="settles">Whether a page with a refused row counts as done.</param>
     private SortedCopy Make(bool settles = false) =>
-        new(Peer, _replica, _bench.Cluster, new(0, _bench.Cluster.Time, () => 0), (rows, _) =>
+        new(Peer, _replica, _bench.Replicas, _bench.Terms, _bench.Clock, new(
+            0, _bench.Clock.Time, () => 0), (rows, _) =>
         {
             _left.AddRange(rows.Select(row => row.Key));
             return Task.FromResult(settles);

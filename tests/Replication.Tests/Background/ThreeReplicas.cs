@@ -6,6 +6,7 @@ using OrleansKv.Replication.Operations.Maintenance;
 using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
+using OrleansKv.Replication.Support;
 using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Background;
@@ -13,7 +14,7 @@ namespace OrleansKv.Replication.Background;
 /// <summary>
 /// Three replicas in memory, and the group of the first one; any link can be cut.
 /// </summary>
-internal sealed class ThreeReplicas : ITermSource, INodeState, IDisposable
+internal sealed class ThreeReplicas : WiredNode, ITermSource, INodeState, IDisposable
 {
     private readonly TermAllocator _terms = new(new(1), () => 1);
     private readonly Link[] _links;
@@ -21,19 +22,17 @@ internal sealed class ThreeReplicas : ITermSource, INodeState, IDisposable
     public ThreeReplicas()
     {
         _links = [.. Enumerable.Range(1, 3).Select(n => new Link(new((byte)n)))];
-        Cluster = new(
-            this, new FixedLinks([.. _links]), this, new(new(1), Guid.NewGuid()), new(Grace: Grace), Time, 1, new(),
-            new());
-        var proposers = new LocalProposers(Cluster, new(Cluster, OwnReplica, Limits.IdleProposerBytes));
-        Store = new(Cluster, proposers);
-        Maintenance = new(Cluster, Store, proposers);
+        Wire(this, new FixedLinks([.. _links]), this, new(Time, new(Grace: Grace)), seed: 1, new());
+        var proposers = new LocalProposers(Clock, NewCache(OwnReplica, Limits.IdleProposerBytes));
+        Store = Services.NewKeyOperations(proposers);
+        Maintenance = new(
+            Replicas, Clock, StoreTime, Services.ClockWait, Services.Refusals, Ids, Services.ProposerFactory,
+            Services.Locks, Services.PolicyReader, Store, proposers);
     }
 
     public const int Grace = 10_000;
 
     public ShiftedTime Time { get; } = new();
-
-    public ClusterContext Cluster { get; }
 
     public KeyOperations Store { get; }
 
@@ -77,9 +76,9 @@ internal sealed class ThreeReplicas : ITermSource, INodeState, IDisposable
     public Register? Row(int replica, Key key) => _links[replica].Replica.Store.Read(key);
 
     public Task<Outcome> SetAsync(Key key) => Change(key, OrleansKv.Change.Set(
-        Cluster.Ids.Next(), new(new byte[] { 1 }, Value.Binary)));
+        Ids.Next(), new(new byte[] { 1 }, Value.Binary)));
 
-    public Task<Outcome> DeleteAsync(Key key) => Change(key, OrleansKv.Change.Delete(Cluster.Ids.Next()));
+    public Task<Outcome> DeleteAsync(Key key) => Change(key, OrleansKv.Change.Delete(Ids.Next()));
 
     /// <summary>Waits until all replicas that are not cut hold what was chosen last.</summary>
     public async Task ConvergeAsync(Key key)
@@ -100,7 +99,7 @@ internal sealed class ThreeReplicas : ITermSource, INodeState, IDisposable
     }
 
     private Task<Outcome> Change(Key key, Change change) =>
-        Store.ChangeAsync(key, change, Cluster.Clock.Deadline);
+        Store.ChangeAsync(key, change, Clock.Deadline);
 
     private sealed class Link(NodeId node) : IReplicaLink
     {

@@ -12,7 +12,7 @@ public sealed class ClockCheckTests
     private readonly NotedLog _log = new();
     private readonly ClockCheck _check;
 
-    public ClockCheckTests() => _check = new(_bench.Cluster.Self, _bench.Cluster.StoreTime, _log);
+    public ClockCheckTests() => _check = new(_bench.Self, _bench.StoreTime, _log);
 
     [Theory]
     [InlineData(0L, 0L, null, "0 0 0")]

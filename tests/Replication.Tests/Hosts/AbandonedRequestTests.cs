@@ -18,7 +18,7 @@ public sealed class AbandonedRequestTests : IAsyncLifetime
     {
         _cluster = await HostCluster.FormedAsync("A", "B", "C");
         var host = _cluster["A"];
-        _engine = new(host.Store, host.Watches, host.Ids, new(), host.Cluster.StoreTime);
+        _engine = new(host.Store, host.Watches, host.Ids, new(), host.StoreTime);
         await RequestAsync(async caller => await _engine.ChangeAsync(caller, Large, Put, default));
     }
 
@@ -137,7 +137,7 @@ public sealed class AbandonedRequestTests : IAsyncLifetime
         await Poll.UntilAsync("the abandoned work has ended", () => _cluster.Hosts.Values.All(host => host is
         {
             Operations.Transactions: { Queued: 0, Slots.Users: 0 },
-            Cluster.Waiting.Count: 0, Watches.Count: 0, Replica.Snapshots.Count: 0,
+            Services.Waiting.Count: 0, Watches.Count: 0, Replica.Snapshots.Count: 0,
         }));
         Assert.Empty(Held());
     }

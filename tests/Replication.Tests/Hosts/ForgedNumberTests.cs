@@ -58,7 +58,7 @@ public sealed class ForgedNumberTests
         await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         await using (var forger = await Forger.ConnectAsync(cluster, pretended: "C", victim: "A"))
         {
-            var highest = cluster["A"].Cluster.StoreTime.OwnUnixNow * 1000;
+            var highest = cluster["A"].StoreTime.OwnUnixNow * 1000;
             var ballot = new Ballot(highest, NodeId.Parse("C"), 1, 0);
             var promised = await forger.AskAsync(Protocol(new Request.Prepare(Attacked, 1, ballot)));
             Assert.IsType<Reply.Promise>(Assert.IsType<PeerReply.Protocol>(promised).Reply);
@@ -66,7 +66,7 @@ public sealed class ForgedNumberTests
             Assert.Equal(new PeerReply.Protocol(new Reply.CurrentEpoch(highest)), installed);
         }
         await ServesAsync(cluster);
-        Assert.True(cluster["A"].Cluster.Terms.Epoch > 1_000_000_000);
+        Assert.True(cluster["A"].Services.Terms.Epoch > 1_000_000_000);
     }
 
     private static async Task ServesAsync(HostCluster cluster)
@@ -75,7 +75,8 @@ public sealed class ForgedNumberTests
         {
             // The outcome of a change that a clear overtakes at its own node is unknown.
             await Poll.UntilAsync(
-                "all are in one epoch", () => cluster.Hosts.Values.DistinctBy(h => h.Cluster.Terms.Epoch).Count() == 1);
+                "all are in one epoch",
+                () => cluster.Hosts.Values.DistinctBy(h => h.Services.Terms.Epoch).Count() == 1);
             foreach (var key in new[] { "k", $"new-{node}" })
             {
                 Assert.IsType<Outcome.Committed>(await cluster.SetAsync(node, key, node));

@@ -78,7 +78,7 @@ public sealed class HandoverTests
         await cluster.StopAsync("B");
         await cluster.StopAsync("C");
         await cluster.StartAsync("B");
-        await Poll.UntilAsync("A reaches B", () => cluster["A"].Cluster.Replicas.ReachesMajority);
+        await Poll.UntilAsync("A reaches B", () => cluster["A"].Replicas.ReachesMajority);
         await Poll.UntilAsync(
             "A says why it is not ready", () => cluster["A"].Status.Problem is
                 "A reaches a majority of A,B,C, but too few of them have a vote yet");

@@ -99,7 +99,7 @@ public sealed class HistoryTests : IAsyncLifetime
         using var reader = await BackupReader.OpenAsync(_folder["backup"], null, _folder.Path, default);
         Assert.Equal((await _engine.ListPoliciesAsync(Admin, default)).Value, reader.Policies().Policies);
         await _engine.ClearAsync(Admin, header.Totals.HighestRevision, default);
-        await Poll.UntilAsync("A has stored the clear", () => _cluster["A"].Cluster.Terms.Epoch > 1);
+        await Poll.UntilAsync("A has stored the clear", () => _cluster["A"].Services.Terms.Epoch > 1);
         var restored = await new RestoreRun(_engine, Admin, new("restore")).RunAsync([.. reader.Entries()], default);
         Assert.Equal(new(Created: 2, 0, 0, 0, null), restored.Value);
         Assert.Equal(before, await HistoriesAsync());
@@ -174,13 +174,13 @@ public sealed class HistoryTests : IAsyncLifetime
         foreach (var key in keys) await PutAsync(Admin, key, large, "1");
         await _cluster.ReplicatedAsync(keys);
         var (budget, result) = (host.Proposers.Budget!, new TaskCompletionSource<Proposed>());
-        var call = new ProposerCall(null, host.Cluster.Clock.Deadline);
+        var call = new ProposerCall(null, host.Clock.Deadline);
         Assert.Null(budget.Join(Key.From("small"), call));
         Task[] holders =
             [.. keys[..4].Select(key => budget.RunAsync(budget.Join(Key.From(key), call)!, call, () => result.Task))];
 
-        var waiting = host.Proposers.ProposeAsync(Key.From(keys[4]), null, host.Cluster.Clock.Deadline);
-        var late = await host.Proposers.ProposeAsync(Key.From(keys[5]), null, host.Cluster.Clock.DeadlineIn(9)!.Value);
+        var waiting = host.Proposers.ProposeAsync(Key.From(keys[4]), null, host.Clock.Deadline);
+        var late = await host.Proposers.ProposeAsync(Key.From(keys[5]), null, host.Clock.DeadlineIn(9)!.Value);
         Assert.Contains("large values or histories", Assert.IsType<Outcome.NotApplied>(late.Result).Reason);
         result.SetResult(default);
         await Task.WhenAll(holders).Soon();
@@ -250,7 +250,7 @@ public sealed class HistoryTests : IAsyncLifetime
     private static Caller Caller(Role role, params string[] prefixes) => new(new("a token", role, prefixes), new());
 
     private StoreEngine EngineOf(ReplicaHost host) =>
-        new(host.Store, host.Watches, host.Ids, new(), host.Cluster.StoreTime, audit: _audit);
+        new(host.Store, host.Watches, host.Ids, new(), host.StoreTime, audit: _audit);
 
     private async Task KeepAsync(Caller caller, string prefix, int count = 5) =>
         Assert.IsType<Outcome.Committed>((await _engine.SetPolicyAsync(caller, new(prefix, count), default)).Value);

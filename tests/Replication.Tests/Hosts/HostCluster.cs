@@ -114,7 +114,7 @@ internal sealed class HostCluster : IAsyncDisposable
     public async Task<Outcome> SetAsync(string at, string key, string text, int ttl = 0)
     {
         var store = this[at].Store;
-        var expiresAt = ttl == 0 ? 0 : this[at].Cluster.StoreTime.OwnUnixNow + ttl;
+        var expiresAt = ttl == 0 ? 0 : this[at].StoreTime.OwnUnixNow + ttl;
         var change = Change.Set(this[at].Ids.Next(), Bench.Text(text), expiresAt: expiresAt);
         return await store.ChangeAsync(Key.From(key), change, CancellationToken.None).AsTask().Soon();
     }
@@ -143,14 +143,14 @@ internal sealed class HostCluster : IAsyncDisposable
 
     /// <summary>Until then, the nodes may choose different owners for a key.</summary>
     private Task AllVoteAsync() => Poll.UntilAsync(
-        "all vote", () => Hosts.Values.All(host => host.Cluster.Replicas.Links.All(link => link.IsVoting)));
+        "all vote", () => Hosts.Values.All(host => host.Replicas.Links.All(link => link.IsVoting)));
 
     /// <summary>
     /// The nodes prepare their shares just after the cluster has formed. A write that meets this may be refused by some
     /// replicas: then a blank may take its first revision, or a repair stores it again.
     /// </summary>
     private Task SharesPreparedAsync() => Poll.UntilAsync(
-        "all have share terms", () => Hosts.Values.All(host => host.Cluster.Share is not null));
+        "all have share terms", () => Hosts.Values.All(host => host.Services.OwnShare.Term is not null));
 
     private static string Describe(ReplicaHost host)
     {

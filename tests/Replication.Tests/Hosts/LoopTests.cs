@@ -155,11 +155,11 @@ public sealed class LoopTests
     {
         var bench = new Bench();
         var failures = new List<Exception>();
-        var cluster = bench.Cluster with { ReportFailure = (_, error) => failures.Add(error) };
-        using var proposer = new KeyProposer(Key.From("k"), cluster);
+        bench.Report = failures.Add;
+        using var proposer = bench.NewProposer(Key.From("k"));
         bench.Links[0].Instead = _ => failures.Count == 0 ? throw new InsufficientMemoryException() : null;
 
-        var proposed = await bench.PassUntilAsync(proposer.ProposeAsync(bench.Set("a"), cluster.Clock.Deadline), 100);
+        var proposed = await bench.PassUntilAsync(proposer.ProposeAsync(bench.Set("a"), bench.Clock.Deadline), 100);
         Assert.IsType<Outcome.Committed>(proposed.Result);
         Assert.Single(failures);
     }
@@ -169,12 +169,14 @@ public sealed class LoopTests
     {
         var bench = new Bench();
         var failures = new List<Exception>();
-        var cluster = bench.Cluster with { ReportFailure = (_, error) => failures.Add(error) };
+        bench.Report = failures.Add;
         var key = Key.From("q/1");
-        using (var proposer = new KeyProposer(key, cluster))
-            await proposer.ProposeAsync(bench.Set("a"), cluster.Clock.Deadline).Soon();
+        using (var proposer = bench.NewProposer(key))
+            await proposer.ProposeAsync(bench.Set("a"), bench.Clock.Deadline).Soon();
         using var replica = new Replica(bench.Links[0].Store, failures.Add);
-        var next = new NextKeys(cluster, replica, new(cluster, NeverRead), NeverRead);
+        var next = new NextKeys(
+            bench.Replicas, bench.Clock, bench.Services.QuorumPages, bench.Services.Report, replica,
+            bench.NewLister(NeverRead), NeverRead);
         bench.Links[0].Instead = _ => failures.Count == 0 ? throw new InsufficientMemoryException() : null;
 
         var queue = KeySelection.Of(new ListQuery("q/", null, 1));

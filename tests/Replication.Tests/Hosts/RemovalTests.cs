@@ -20,7 +20,7 @@ public sealed class RemovalTests
         var watch = Assert.IsType<WatchOpening.Opened>(await c.Watches.WatchAsync(new(""), default));
         var watching = watch.Events.CountAsync().AsTask();
 
-        var change = new VoterChange(Remove: NodeSet.Of(c.Cluster.Self));
+        var change = new VoterChange(Remove: NodeSet.Of(c.Self));
         Assert.Null((await a.ChangeVotersAsync(change, TimeSpan.FromSeconds(30))).Refusal);
         await watching.Soon();
         await Poll.UntilAsync("all know it", () => c.IsRemoved && a.Voters is { Current.Count: 2, Next.IsEmpty: true });

@@ -26,9 +26,9 @@ public sealed class ThreeHostsTests
         await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         var host = cluster["B"];
         await Task.WhenAll(Enumerable.Range(0, 50).Select(i => WriteAsync($"k/{i}", ttl: 50)));
-        var expiry = host.Cluster.StoreTime.OwnUnixNow + 50;
+        var expiry = host.StoreTime.OwnUnixNow + 50;
         await WriteAsync("k/kept", ttl: 0);
-        await Poll.UntilAsync("they have expired", () => host.Cluster.StoreTime.Median.Earliest > expiry);
+        await Poll.UntilAsync("they have expired", () => host.StoreTime.Median.Earliest > expiry);
         var counted = await host.Store.ListAsync(new("k/", null, 1) { Mode = ListMode.Count }, default);
         Assert.Equal(1, counted.Count);
 
@@ -46,8 +46,8 @@ public sealed class ThreeHostsTests
         await using var cluster = await HostCluster.FormedAsync("A");
         var host = cluster["A"];
         await cluster.SetAsync("A", "k", "old", ttl: 1);
-        var expiry = host.Cluster.StoreTime.OwnUnixNow + 1;
-        await Poll.UntilAsync("it has expired", () => host.Cluster.StoreTime.Median.Earliest > expiry);
+        var expiry = host.StoreTime.OwnUnixNow + 1;
+        await Poll.UntilAsync("it has expired", () => host.StoreTime.Median.Earliest > expiry);
         var puts = await Task.WhenAll(Enumerable.Range(0, Puts).Select(_ => cluster.SetAsync("A", "k", "v", ttl: 1)));
 
         // Each expiry takes a revision.
@@ -97,7 +97,7 @@ public sealed class ThreeHostsTests
         Assert.Equal("x", await cluster.GetAsync("B", "before"));
         Assert.IsType<Outcome.Committed>(await ClearAsync("B", begun.Revision));
         Assert.Null(await cluster.GetAsync("A", "before"));
-        await Poll.UntilAsync("C knows the clear", () => cluster["C"].Cluster.Terms.Epoch > 1);
+        await Poll.UntilAsync("C knows the clear", () => cluster["C"].Services.Terms.Epoch > 1);
         await cluster.SetAsync("C", "after", "y");
         foreach (var at in new[] { "A", "B", "C" })
             Assert.Equal(new Outcome.Committed(begun.Revision + 1, false), await ClearAsync(at, begun.Revision));
@@ -117,7 +117,7 @@ public sealed class ThreeHostsTests
         Assert.IsType<Outcome.Committed>(
             await cluster["B"].Store.ClearAsync(0, CancellationToken.None).AsTask().Soon());
         // A change that meets a clear has an unknown outcome.
-        await Poll.UntilAsync("A knows of the clear", () => cluster["A"].Cluster.Terms.Epoch > 1);
+        await Poll.UntilAsync("A knows of the clear", () => cluster["A"].Services.Terms.Epoch > 1);
         await BeginsWithAnAcceptAsync("after");
 
         async Task BeginsWithAnAcceptAsync(string prefix)
@@ -134,7 +134,7 @@ public sealed class ThreeHostsTests
             });
         }
 
-        long Prepares() => cluster["A"].Cluster.Rounds.Read().Single(count => count.Tags[0].Value is "prepare").Value;
+        long Prepares() => cluster["A"].Services.Rounds.Read().Single(count => count.Tags[0].Value is "prepare").Value;
     }
 
     /// <summary>One key has a tombstone, one a proposer with a term, one is new; a replica misses the clear.</summary>
@@ -277,7 +277,7 @@ public sealed class ThreeHostsTests
         for (var turn = 0; turn < 3; turn++)
         {
             await cluster.StopAsync("B");
-            await Poll.UntilAsync("the break is noticed", () => !cluster["A"].Cluster.Replicas.Links[1].IsReachable);
+            await Poll.UntilAsync("the break is noticed", () => !cluster["A"].Replicas.Links[1].IsReachable);
             await cluster.StartAsync("B");
             await cluster.ReadyAsync("A", "B");
             var write = await cluster.SetAsync("B", "k", $"{turn}");

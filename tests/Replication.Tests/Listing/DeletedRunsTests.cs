@@ -19,7 +19,9 @@ public sealed class DeletedRunsTests
         await three.DeleteAsync(deleted);
         await three.ConvergeAsync(deleted);
         three.OwnReplica.Runs.Hint(deleted);
-        await new RunFinder(three.OwnReplica, three.Cluster).RunOnceAsync(default);
+        await new RunFinder(
+            three.OwnReplica, three.Role, three.Replicas, three.Terms, three.Clock,
+            three.Services.QuorumPages).RunOnceAsync(default);
         Assert.True(three.OwnReplica.Runs.Contains(deleted));
         Assert.False(three.OwnReplica.Runs.Contains(hidden));
     }

@@ -10,8 +10,8 @@ public sealed class KeyListerTests
     private readonly ChosenStore _store = new();
     private readonly KeyLister _lister;
 
-    public KeyListerTests() => _lister = new(
-        _bench.Cluster, key => _store.GetAsync(key, Consistency.Linearizable, default).AsTask());
+    public KeyListerTests() => _lister = _bench.NewLister(
+        key => _store.GetAsync(key, Consistency.Linearizable, default).AsTask());
 
     [Fact]
     public async Task Keys_of_any_majority_are_listed_in_the_order_of_their_bytes()
@@ -136,7 +136,7 @@ public sealed class KeyListerTests
         var page = await ListAsync("", null, 1000);
         Assert.Empty(page.Keys);
         Assert.NotNull(page.Cursor);
-        Assert.True(_bench.Cluster.Clock.Now < 2 * _bench.Cluster.Timing.Operation);
+        Assert.True(_bench.Clock.Now < 2 * _bench.Clock.Timing.Operation);
     }
 
     [Fact]

@@ -47,7 +47,7 @@ public sealed class ApplicationKeysTests : IAsyncLifetime
         await SetAsync("shop", "k");
         foreach (var disk in _cluster.Disks.Values) disk.Room = DiskRoom.Full;
         await Poll.UntilAsync("all know it", () =>
-            _cluster.Hosts.Values.All(host => host.Cluster.Refusals.NoRoom is not null));
+            _cluster.Hosts.Values.All(host => host.Services.Refusals.NoRoom is not null));
         var (key, ids) = (KeyOf("shop", "k"), _cluster["A"].Ids);
         Assert.IsNotType<Outcome.Committed>(
             await _cluster["A"].Store.ChangeAsync(key, Change.Set(ids.Next(), Bench.Text("w")), default));

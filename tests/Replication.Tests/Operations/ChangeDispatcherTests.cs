@@ -23,7 +23,7 @@ public sealed class ChangeDispatcherTests : IAsyncLifetime
         _cluster["B"].Proposers.Attach(_grains);
         _cluster["B"].Proposers.Cache.Attach(K, new Activation());
         _cluster["C"].Proposers.Attach(new FakeGrains("ABC") { Works = true });
-        _direct = new(K, _cluster["B"].Cluster, _cluster["B"].Replica);
+        _direct = _cluster["B"].Services.ProposerFactory.Create(K, _cluster["B"].Replica);
     }
 
     public async Task DisposeAsync()
@@ -53,7 +53,7 @@ public sealed class ChangeDispatcherTests : IAsyncLifetime
         _grains.Answer.SetResult(new Outcome.Unknown("No majority answered."));
         Assert.Equal(1, Assert.IsType<Outcome.Committed>(await changing).Number);
         await OthersAsync(40);
-        Assert.IsType<Outcome.NotApplied>(await ProposeAtOwnerAsync(first));
+        Assert.IsType<Outcome.Fenced>(await ProposeAtOwnerAsync(first));
         Assert.Equal("41", await _cluster.GetAsync("C", K.Text));
     }
 
@@ -97,7 +97,7 @@ public sealed class ChangeDispatcherTests : IAsyncLifetime
     public async Task A_fence_that_the_terms_have_passed_is_moved()
     {
         _grains.Works = true;
-        _cluster["A"].Cluster.Terms.Observe(new(10 * ChangeDispatcher.Reach, NodeId.Parse("C"), 1, 0));
+        _cluster["A"].Services.Terms.Observe(new(10 * ChangeDispatcher.Reach, NodeId.Parse("C"), 1, 0));
         Assert.Equal(1, Assert.IsType<Outcome.Committed>(await IncrementAsync("A")).Number);
         Assert.Equal(2, Assert.IsType<Outcome.Committed>(await IncrementAsync("B")).Number);
     }
@@ -117,8 +117,8 @@ public sealed class ChangeDispatcherTests : IAsyncLifetime
     }
 
     private Task<Outcome> ProposeAtOwnerAsync(Dispatch dispatch) =>
-        new KeyOperations(_cluster["B"].Cluster, _direct)
-            .RunAsync(K, dispatch, _cluster["B"].Cluster.Clock.Deadline).Soon();
+        _cluster["B"].Services.NewKeyOperations(_direct)
+            .RunAsync(K, dispatch, _cluster["B"].Clock.Deadline).Soon();
 
     private async Task OthersAsync(int count)
     {

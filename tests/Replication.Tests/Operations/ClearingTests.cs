@@ -22,10 +22,9 @@ public sealed class ClearingTests
     [Fact]
     public async Task A_higher_target_that_is_already_chosen_is_installed_before_the_answer()
     {
-        var cluster = _bench.Cluster;
-        using var other = new KeyProposer(ControlKeys.ClearTarget, cluster);
-        var raise = ClearTarget.Raise(cluster.Ids.Next(), 3, cluster.StoreTime.OwnUnixNow);
-        await other.ProposeAsync(raise, cluster.Clock.Deadline).Soon();
+        using var other = _bench.NewProposer(ControlKeys.ClearTarget);
+        var raise = ClearTarget.Raise(_bench.Ids.Next(), 3, _bench.StoreTime.OwnUnixNow);
+        await other.ProposeAsync(raise, _bench.Clock.Deadline).Soon();
 
         Assert.IsType<Outcome.Committed>(await RunAsync());
         Assert.InRange(_bench.Links.Count(link => link.Store.State.Epoch == 3), 2, 3);
@@ -40,7 +39,7 @@ public sealed class ClearingTests
             ? new PeerReply.Unreachable("lost")
             : null;
         var clearing = RunAsync();
-        while (!clearing.IsCompleted && _bench.Cluster.Clock.Now < 2000) _bench.Pass(10);
+        while (!clearing.IsCompleted && _bench.Clock.Now < 2000) _bench.Pass(10);
         Assert.Equal(new Outcome.Committed(2, false), await clearing.Soon());
         Assert.Equal([2], _bench.Links[1].Of<Request.InstallEpoch>().Select(m => m.Epoch).Distinct());
         Assert.Equal(4, _bench.Links[1].Of<Request.InstallEpoch>().Count());
@@ -114,29 +113,31 @@ public sealed class ClearingTests
     {
         var floor = new Floor(new Ballot(7, NodeId.Parse("A"), 1, 0), 900);
         foreach (var link in _bench.Links) link.Store.Commit(new() { State = new(1, floor) });
-        _bench.Cluster.Terms.Observe(floor.Ballot); // no time passes here, so a refused prepare would not be repeated
+        _bench.Terms.Observe(floor.Ballot); // no time passes here, so a refused prepare would not be repeated
         await RunAsync(700);
         Assert.All(_bench.Links, link => Assert.Equal(floor, link.Store.State.Floor));
     }
 
-    private Clearing NewClearing() => new(_bench.Cluster, new KeyProposer(ControlKeys.ClearTarget, _bench.Cluster));
+    private Clearing NewClearing() => new(
+        _bench.Replicas, _bench.Clock, _bench.StoreTime, _bench.Services.Refusals, _bench.Ids,
+        _bench.NewProposer(ControlKeys.ClearTarget));
 
     private static bool Is<T>(PeerRequest request) => request is PeerRequest.Protocol { Request: T };
 
     private Task<Outcome> RunAsync(long floor = 0) =>
-        NewClearing().RunAsync(floor, null, _bench.Cluster.Clock.Deadline).Soon();
+        NewClearing().RunAsync(floor, null, _bench.Clock.Deadline).Soon();
 
     /// <summary>Lets time pass until it has ended, which it does by its deadline.</summary>
     private async Task<Outcome> EndAsync()
     {
-        var deadline = _bench.Cluster.Clock.Deadline;
+        var deadline = _bench.Clock.Deadline;
         var clearing = NewClearing().RunAsync(0, null, deadline);
         using var breath = new PeriodicTimer(TimeSpan.FromMilliseconds(1));
         while (!clearing.IsCompleted)
         {
             _bench.Pass(10);
             await breath.WaitForNextTickAsync(); // its continuations run on the pool, which may be busy
-            Assert.InRange(_bench.Cluster.Clock.Now, 0, deadline.Milliseconds + 1000);
+            Assert.InRange(_bench.Clock.Now, 0, deadline.Milliseconds + 1000);
         }
         return await clearing;
     }

@@ -18,8 +18,8 @@ public sealed class ClockTests : IDisposable
 
     public ClockTests()
     {
-        _proposer = new(K, _bench.Cluster);
-        _operations = new(_bench.Cluster, _proposer);
+        _proposer = _bench.NewProposer(K);
+        _operations = _bench.Services.NewKeyOperations(_proposer);
     }
 
     public void Dispose() => _proposer.Dispose();
@@ -56,11 +56,11 @@ public sealed class ClockTests : IDisposable
     public async Task A_time_to_live_counts_from_the_median_of_the_clocks(long? b, long? c, long from)
     {
         _bench.SetClocks(b, c);
-        _bench.Cluster.Agreement.Observe();
+        _bench.Services.Agreement.Observe();
         _bench.Pass(Minute); // an unknown clock is awaited only for a moment
         await ChangeAsync(Lasting("a", Minute));
         var found = Assert.IsType<ReadResult.Found>(await ReadAsync());
-        Assert.Equal(_bench.Cluster.StoreTime.OwnUnixNow + from + Minute,
+        Assert.Equal(_bench.StoreTime.OwnUnixNow + from + Minute,
             found.ExpiresAt!.Value.ToUnixTimeMilliseconds());
     }
 
@@ -68,7 +68,7 @@ public sealed class ClockTests : IDisposable
     public async Task A_change_with_a_time_to_live_waits_until_the_clocks_of_a_majority_are_known()
     {
         _bench.SetClocks(null, null);
-        var change = _operations.ChangeAsync(K, Lasting("a", Minute), _bench.Cluster.Clock.Deadline);
+        var change = _operations.ChangeAsync(K, Lasting("a", Minute), _bench.Clock.Deadline);
         _bench.Pass(50);
         Assert.False(change.IsCompleted);
         _bench.SetClocks(0, null);
@@ -80,9 +80,9 @@ public sealed class ClockTests : IDisposable
     public void A_reading_of_two_clocks_is_not_used_once_the_third_has_contradicted_it()
     {
         _bench.SetClocks(-Hour, null);
-        var reading = _bench.Cluster.StoreTime.Median;
+        var reading = _bench.StoreTime.Median;
         _bench.SetClocks(-Hour, -Hour);
-        Assert.True(_bench.Cluster.Agreement.IsPremature(reading));
+        Assert.True(_bench.Services.Agreement.IsPremature(reading));
     }
 
     [Fact]
@@ -91,20 +91,21 @@ public sealed class ClockTests : IDisposable
         _bench.SetClocks(null, null);
         foreach (var change in new[] { Lasting("a", Minute), _bench.Set("a") }) // its id is stored with a time
         {
-            var changing = _operations.ChangeAsync(K, change, _bench.Cluster.Clock.Deadline);
-            _bench.Pass(_bench.Cluster.Timing.Operation);
+            var changing = _operations.ChangeAsync(K, change, _bench.Clock.Deadline);
+            _bench.Pass(_bench.Clock.Timing.Operation);
             var refusal = Assert.IsType<Outcome.NotApplied>(await _bench.PassUntilAsync(changing));
             Assert.Contains("clocks", refusal.Reason);
         }
-        Assert.IsType<ReadResult.Absent>(await _operations.ReadByProposingAsync(K, _bench.Cluster.Clock.Deadline));
+        Assert.IsType<ReadResult.Absent>(await _operations.ReadByProposingAsync(K, _bench.Clock.Deadline));
     }
 
-    private Change Lasting(string text, long ttl) => _bench.Set(text) with { TimeToLive = TimeSpan.FromMilliseconds(ttl) };
+    private Change Lasting(string text, long ttl) =>
+        _bench.Set(text) with { TimeToLive = TimeSpan.FromMilliseconds(ttl) };
 
-    private Change Increment() => Change.Increment(_bench.Cluster.Ids.Next(), 1);
+    private Change Increment() => Change.Increment(_bench.Ids.Next(), 1);
 
     private Task<Outcome> ChangeAsync(Change change) =>
-        _operations.ChangeAsync(K, change, _bench.Cluster.Clock.Deadline).Soon();
+        _operations.ChangeAsync(K, change, _bench.Clock.Deadline).Soon();
 
-    private Task<ReadResult> ReadAsync() => _operations.ReadByProposingAsync(K, _bench.Cluster.Clock.Deadline).Soon();
+    private Task<ReadResult> ReadAsync() => _operations.ReadByProposingAsync(K, _bench.Clock.Deadline).Soon();
 }

@@ -36,12 +36,12 @@ public sealed class InterruptedClearTests
         await Poll.UntilAsync("the gate has opened", () => !gate.AwaitsClear);
         gate.AwaitsClear = true;
 
-        var arrival = Arrival.Now(a.Cluster.Time);
+        var arrival = Arrival.Now(a.Clock.Time);
         var sending = SendAsync(a.Store, carrier, retry, arrival);
-        var onArrival = a.Cluster.RetryLog.WithSentAfter(retry, arrival).FirstSentAfter.Milliseconds;
+        var onArrival = a.Services.RetryDates.WithSentAfter(retry, arrival).FirstSentAfter.Milliseconds;
         await sending.AsTask().Soon();
 
-        var noted = a.Cluster.RetryLog.Last.FirstSentAfter(retry).Milliseconds;
+        var noted = a.Services.RetryLog.Last.FirstSentAfter(retry).Milliseconds;
         Assert.InRange(noted, Change.SentLongAgo.Milliseconds + 1, onArrival + Tolerance);
     }
 

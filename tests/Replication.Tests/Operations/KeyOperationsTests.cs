@@ -14,8 +14,8 @@ public sealed class KeyOperationsTests : IDisposable
 
     public KeyOperationsTests()
     {
-        _proposer = new(Key.From("k"), _bench.Cluster);
-        _operations = new(_bench.Cluster, _proposer);
+        _proposer = _bench.NewProposer(Key.From("k"));
+        _operations = _bench.Services.NewKeyOperations(_proposer);
     }
 
     public void Dispose() => _proposer.Dispose();
@@ -47,8 +47,8 @@ public sealed class KeyOperationsTests : IDisposable
             request is PeerRequest.Protocol { Request: Request.Accept }
                 ? new PeerReply.Unreachable("lost")
                 : null;
-        var reading = _operations.ReadByProposingAsync(Key.From("k"), _bench.Cluster.Clock.Deadline);
-        while (!reading.IsCompleted && _bench.Cluster.Clock.Now < 10_000) _bench.Pass(50);
+        var reading = _operations.ReadByProposingAsync(Key.From("k"), _bench.Clock.Deadline);
+        while (!reading.IsCompleted && _bench.Clock.Now < 10_000) _bench.Pass(50);
         Assert.IsType<ReadResult.Unavailable>(await reading.Soon());
     }
 
@@ -66,11 +66,11 @@ public sealed class KeyOperationsTests : IDisposable
     public async Task A_value_written_before_the_expiry_takes_effect_survives_it()
     {
         await SetAsync("a", ttl: 1000);
-        var overdue = (await _proposer.ProposeAsync(null, _bench.Cluster.Clock.Deadline).Soon()).Entry;
+        var overdue = (await _proposer.ProposeAsync(null, _bench.Clock.Deadline).Soon()).Entry;
         _bench.Pass(1000);
         await SetAsync("b", ttl: 0);
         Assert.Null(
-            await _operations.ResultOrExpireAsync(Key.From("k"), overdue, _bench.Cluster.Clock.Deadline).AsTask()
+            await _operations.ResultOrExpireAsync(Key.From("k"), overdue, _bench.Clock.Deadline).AsTask()
                 .Soon());
         Assert.IsType<ReadResult.Found>(await ReadAsync());
     }
@@ -91,7 +91,7 @@ public sealed class KeyOperationsTests : IDisposable
         _bench.Pass(1000);
         Assert.Equal(
             new Outcome.ConditionFailed(null),
-            await ChangeAsync(Change.Touch(_bench.Cluster.Ids.Next(), 0)));
+            await ChangeAsync(Change.Touch(_bench.Ids.Next(), 0)));
     }
 
     [Fact]
@@ -112,24 +112,24 @@ public sealed class KeyOperationsTests : IDisposable
             new Outcome.Overdue(), new Entry(1, 2, Bench.Text("put"), 0, 0, []));
         var again = batch with { Result = new Outcome.ConditionFailed(2) };
         var answers = new Queue<Proposed>([batch, again]);
-        var operations = new KeyOperations(_bench.Cluster, new Answers(answers));
-        var increment = Change.Increment(_bench.Cluster.Ids.Next(), 1, Condition.At(1));
+        var operations = _bench.Services.NewKeyOperations(new Answers(answers));
+        var increment = Change.Increment(_bench.Ids.Next(), 1, Condition.At(1));
         Assert.Equal(
             new Outcome.ConditionFailed(2),
-            await operations.ChangeAsync(Key.From("k"), increment, _bench.Cluster.Clock.Deadline).Soon());
+            await operations.ChangeAsync(Key.From("k"), increment, _bench.Clock.Deadline).Soon());
     }
 
     private Task<Outcome> IncrementAsync() =>
-        ChangeAsync(Change.Increment(_bench.Cluster.Ids.Next(), 1));
+        ChangeAsync(Change.Increment(_bench.Ids.Next(), 1));
 
     private Task<Outcome> SetAsync(string text, long ttl) =>
-        ChangeAsync(_bench.Set(text, expiresAt: ttl == 0 ? 0 : _bench.Cluster.StoreTime.OwnUnixNow + ttl));
+        ChangeAsync(_bench.Set(text, expiresAt: ttl == 0 ? 0 : _bench.StoreTime.OwnUnixNow + ttl));
 
     private Task<Outcome> ChangeAsync(Change change) =>
-        _operations.ChangeAsync(Key.From("k"), change, _bench.Cluster.Clock.Deadline).Soon();
+        _operations.ChangeAsync(Key.From("k"), change, _bench.Clock.Deadline).Soon();
 
     private Task<ReadResult> ReadAsync() =>
-        _operations.ReadByProposingAsync(Key.From("k"), _bench.Cluster.Clock.Deadline).Soon();
+        _operations.ReadByProposingAsync(Key.From("k"), _bench.Clock.Deadline).Soon();
 
     private sealed class Answers(Queue<Proposed> answers) : IProposer
     {

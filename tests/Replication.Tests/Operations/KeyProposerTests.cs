@@ -13,7 +13,7 @@ public sealed class KeyProposerTests : IDisposable
     private readonly Bench _bench = new();
     private readonly KeyProposer _proposer;
 
-    public KeyProposerTests() => _proposer = new(K, _bench.Cluster);
+    public KeyProposerTests() => _proposer = _bench.NewProposer(K);
 
     public void Dispose() => _proposer.Dispose();
 
@@ -31,13 +31,13 @@ public sealed class KeyProposerTests : IDisposable
     public async Task The_proposer_after_an_evicted_one_resumes_its_term()
     {
         using var own = new Replica(_bench.Links[0].Store, e => Assert.Fail(e.Message));
-        using (var first = new KeyProposer(K, _bench.Cluster, own))
-            await first.ProposeAsync(_bench.Set("a"), _bench.Cluster.Clock.Deadline).Soon();
+        using (var first = _bench.NewProposer(K, own))
+            await first.ProposeAsync(_bench.Set("a"), _bench.Clock.Deadline).Soon();
         _bench.Forget();
-        using var next = new KeyProposer(K, _bench.Cluster, own);
-        var read = await next.ProposeAsync(null, _bench.Cluster.Clock.Deadline).Soon();
+        using var next = _bench.NewProposer(K, own);
+        var read = await next.ProposeAsync(null, _bench.Clock.Deadline).Soon();
         Assert.Equal("a", Bench.TextOf(read.Entry));
-        await next.ProposeAsync(_bench.Set("b"), _bench.Cluster.Clock.Deadline).Soon();
+        await next.ProposeAsync(_bench.Set("b"), _bench.Clock.Deadline).Soon();
         Assert.Empty(_bench.Links[1].Of<Request.Prepare>());
         Assert.Single(_bench.Links[1].Of<Request.Accept>());
     }
@@ -46,14 +46,14 @@ public sealed class KeyProposerTests : IDisposable
     public async Task An_unresolved_term_of_a_proposer_is_not_resumed()
     {
         using var own = new Replica(_bench.Links[0].Store, e => Assert.Fail(e.Message));
-        var first = new KeyProposer(K, _bench.Cluster, own);
-        await first.ProposeAsync(_bench.Set("a"), _bench.Cluster.Clock.Deadline).Soon();
+        var first = _bench.NewProposer(K, own);
+        await first.ProposeAsync(_bench.Set("a"), _bench.Clock.Deadline).Soon();
         _bench.Links[1].Holds = _bench.Links[2].Holds = true;
-        var open = first.ProposeAsync(_bench.Set("b"), _bench.Cluster.Clock.Deadline);
+        var open = first.ProposeAsync(_bench.Set("b"), _bench.Clock.Deadline);
         first.Dispose();
         _bench.Forget();
-        using var next = new KeyProposer(K, _bench.Cluster, own);
-        var read = next.ProposeAsync(null, _bench.Cluster.Clock.Deadline);
+        using var next = _bench.NewProposer(K, own);
+        var read = next.ProposeAsync(null, _bench.Clock.Deadline);
         Assert.Single(_bench.Links[0].Of<Request.Prepare>());
         _bench.Links[1].Release();
         _bench.Links[2].Release();
@@ -66,7 +66,7 @@ public sealed class KeyProposerTests : IDisposable
     {
         await Set("a").Soon();
         _bench.Forget();
-        var read = await _proposer.ProposeAsync(null, _bench.Cluster.Clock.Deadline).Soon();
+        var read = await _proposer.ProposeAsync(null, _bench.Clock.Deadline).Soon();
         Assert.Equal("a", Bench.TextOf(read.Entry));
         Assert.IsType<Request.Confirm>(Assert.Single(_bench.Links[2].Of<Request>()));
     }
@@ -125,7 +125,7 @@ public sealed class KeyProposerTests : IDisposable
         var change = Set("a");
         Assert.False(change.IsCompleted);
         _bench.Links[1].Holds = false;
-        _bench.Pass(_bench.Cluster.Timing.Round);
+        _bench.Pass(_bench.Clock.Timing.Round);
         for (var i = 0; i < 20 && !change.IsCompleted; i++) _bench.Pass(10);
         Assert.IsType<Outcome.Committed>((await change.Soon()).Result);
     }
@@ -168,20 +168,20 @@ public sealed class KeyProposerTests : IDisposable
     public async Task Answers_on_many_threads_lose_no_operation()
     {
         var changes = Enumerable.Range(0, 200)
-            .Select(i => Task.Run(() => _proposer.ProposeAsync(_bench.Set($"{i}"), _bench.Cluster.Clock.Deadline)));
+            .Select(i => Task.Run(() => _proposer.ProposeAsync(_bench.Set($"{i}"), _bench.Clock.Deadline)));
         var results = await Task.WhenAll(changes).Soon();
         var revisions = results.Select(r => Assert.IsType<Outcome.Committed>(r.Result).Revision).Order();
         Assert.Equal(Enumerable.Range(1, 200).Select(i => (long)i), revisions);
     }
 
     private Task<Proposed> Set(string text) =>
-        _proposer.ProposeAsync(_bench.Set(text), _bench.Cluster.Clock.Deadline);
+        _proposer.ProposeAsync(_bench.Set(text), _bench.Clock.Deadline);
 
     /// <summary>In steps: one leap would fire only the timers that are due already.</summary>
     private async Task PassUntil(Task done)
     {
-        var deadline = _bench.Cluster.Clock.Deadline;
-        while (!_bench.Cluster.Clock.IsPast(deadline)) _bench.Pass(50);
+        var deadline = _bench.Clock.Deadline;
+        while (!_bench.Clock.IsPast(deadline)) _bench.Pass(50);
         await done.Soon();
     }
 }

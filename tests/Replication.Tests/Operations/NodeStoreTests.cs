@@ -1,6 +1,6 @@
-using OrleansKv.Consensus;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
+using OrleansKv.Consensus;
 using OrleansKv.Hosting;
 using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Hosts;
@@ -33,7 +33,7 @@ public sealed class NodeStoreTests
         var changing = ChangeAsync(a, change);
         var call = await grains.First.Task.Soon();
         Assert.Equal((change.Id, change.Value), (call.Change!.Id, call.Change.Value));
-        Assert.InRange(cluster[owner].Cluster.Clock.Until(new(call.Deadline)), 1, a.Cluster.Timing.Operation);
+        Assert.InRange(cluster[owner].Clock.Until(new(call.Deadline)), 1, a.Clock.Timing.Operation);
         grains.Answer.SetResult(Committed);
         Assert.Equal(Committed, await changing);
     }
@@ -62,7 +62,7 @@ public sealed class NodeStoreTests
         var committed = await ChangeAsync(a, Change.Increment(a.Ids.Next(), 1));
         Assert.Equal(1, Assert.IsType<Outcome.Committed>(committed).Number);
         activeKey.Propose(await grains.First.Task);
-        Assert.Equal(0, a.Cluster.Waiting.Count);
+        Assert.Equal(0, a.Services.Waiting.Count);
         Assert.Equal("1", await cluster.GetAsync("A", K.Text));
     }
 
@@ -140,7 +140,7 @@ public sealed class NodeStoreTests
         await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         var a = cluster["A"];
         await cluster.StopAsync("B");
-        await Poll.UntilAsync("the break is noticed", () => !a.Cluster.Replicas.Links[1].IsReachable);
+        await Poll.UntilAsync("the break is noticed", () => !a.Replicas.Links[1].IsReachable);
         a.Proposers.Attach(new FakeGrains("B") { Works = true });
         Assert.Equal(new Outcome.Committed(1, true), await ChangeAsync(a, Set(a)));
     }
@@ -150,7 +150,7 @@ public sealed class NodeStoreTests
     {
         await using var cluster = await HostCluster.FormedAsync("A", "B", "C");
         var b = cluster["B"];
-        var late = b.Cluster.StoreTime.OwnUnixNow - 5000;
+        var late = b.StoreTime.OwnUnixNow - 5000;
         var (written, shown) = (Reply(), Reply());
         var put = new PeerRequest.Forward(K, new Dispatch(Set(b)), late);
         await b.Operations.OwnerServer.AnswerAsync(put, written.SetResult).Soon();

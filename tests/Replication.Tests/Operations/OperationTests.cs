@@ -18,8 +18,8 @@ public sealed class OperationTests : IDisposable
 
     public OperationTests()
     {
-        _proposer = new(K, _bench.Cluster);
-        _operations = new(_bench.Cluster, _proposer);
+        _proposer = _bench.NewProposer(K);
+        _operations = _bench.Services.NewKeyOperations(_proposer);
     }
 
     public void Dispose() => _proposer.Dispose();
@@ -40,7 +40,7 @@ public sealed class OperationTests : IDisposable
     public async Task It_takes_one_round_and_a_retry_gets_its_result_after_later_changes(string name)
     {
         var (given, change) = await ArrangeAsync(name);
-        if (given.Before is null) await ChangeAsync(Change.Delete(_bench.Cluster.Ids.Next())); // takes the term
+        if (given.Before is null) await ChangeAsync(Change.Delete(_bench.Ids.Next())); // takes the term
         _bench.Forget();
         var result = await ChangeAsync(change);
         Assert.Equal(given.Result, OperationCase.Plain(result.ToResult()));
@@ -67,9 +67,9 @@ public sealed class OperationTests : IDisposable
     [Fact]
     public async Task Text_does_not_grow_by_JSON_with_its_quotes()
     {
-        await ChangeAsync(Change.Set(_bench.Cluster.Ids.Next(), Value.FromText("x")));
+        await ChangeAsync(Change.Set(_bench.Ids.Next(), Value.FromText("x")));
         var growing = OperationTable.All.Single(row => row.Grows).NewChange(value: Value.FromJson("abc"));
-        Assert.IsType<Outcome.WrongType>(await ChangeAsync(growing with { Id = _bench.Cluster.Ids.Next() }));
+        Assert.IsType<Outcome.WrongType>(await ChangeAsync(growing with { Id = _bench.Ids.Next() }));
         Assert.Equal(Value.FromText("x"), await ValueAsync());
     }
 
@@ -85,13 +85,13 @@ public sealed class OperationTests : IDisposable
             var taken = new List<Change>();
             foreach (var value in new[] { longest, longest, small })
             {
-                await ChangeAsync(Change.Set(_bench.Cluster.Ids.Next(), value));
-                taken.Add(take with { Id = _bench.Cluster.Ids.Next() });
+                await ChangeAsync(Change.Set(_bench.Ids.Next(), value));
+                taken.Add(take with { Id = _bench.Ids.Next() });
                 await ChangeAsync(taken[^1]);
                 Assert.Equal(value, Assert.IsType<Outcome.Committed>(await ChangeAsync(taken[^1])).Value);
                 Assert.InRange(Stored().Bytes, value.Bytes.Length, Limits.ValueBytes + 2048);
             }
-            await ChangeAsync(Change.Set(_bench.Cluster.Ids.Next(), longest));
+            await ChangeAsync(Change.Set(_bench.Ids.Next(), longest));
             Assert.Equal(Outcome.Forgotten, await ChangeAsync(taken[0]));
             Assert.Equal(small, Assert.IsType<Outcome.Committed>(await ChangeAsync(taken[2])).Value);
             Assert.Equal(longest, await ValueAsync());
@@ -108,13 +108,14 @@ public sealed class OperationTests : IDisposable
     {
         var given = OperationCases.Named(name);
         if (given.Before is { } value)
-            await ChangeAsync(Change.Set(_bench.Cluster.Ids.Next(), value) with { TimeToLive = TimeSpan.FromMilliseconds(ttl) });
-        return (given, given.Spelling.Change with { Id = _bench.Cluster.Ids.Next() });
+            await ChangeAsync(
+                Change.Set(_bench.Ids.Next(), value) with { TimeToLive = TimeSpan.FromMilliseconds(ttl) });
+        return (given, given.Spelling.Change with { Id = _bench.Ids.Next() });
     }
 
     private Task<Outcome> ChangeAsync(Change change) =>
-        _operations.ChangeAsync(K, change, _bench.Cluster.Clock.Deadline).Soon();
+        _operations.ChangeAsync(K, change, _bench.Clock.Deadline).Soon();
 
     private async Task<Value?> ValueAsync() =>
-        (await _operations.ReadByProposingAsync(K, _bench.Cluster.Clock.Deadline).Soon()).OrThrow()?.Value;
+        (await _operations.ReadByProposingAsync(K, _bench.Clock.Deadline).Soon()).OrThrow()?.Value;
 }

@@ -19,8 +19,8 @@ public sealed class ProposerCacheTests : IDisposable
     public ProposerCacheTests()
     {
         _own = new(_bench.Links[0].Store, e => Assert.Fail(e.Message));
-        _cache = new(_bench.Cluster, _own, Capacity * ProposerCache.EntryBytes);
-        _proposers = new(_bench.Cluster, _cache);
+        _cache = _bench.NewCache(_own, Capacity * ProposerCache.EntryBytes);
+        _proposers = new(_bench.Clock, _cache);
     }
 
     public void Dispose() => _own.Dispose();
@@ -176,7 +176,7 @@ public sealed class ProposerCacheTests : IDisposable
 
         async Task<int> TransactAsync(long revision)
         {
-            var execution = new SlotExecution(_bench.Cluster.Self, 0, revision);
+            var execution = new SlotExecution(_bench.Self, 0, revision);
             foreach (var step in new LockStep[]
                 { new LockStep.Take(new(execution, 1)), new LockStep.Release(execution, null) })
                 Assert.IsType<Outcome.Committed>(
@@ -198,7 +198,7 @@ public sealed class ProposerCacheTests : IDisposable
         Assert.Equal(new Outcome.Committed(2, false), (await second).Result);
     }
 
-    private Deadline Deadline => _bench.Cluster.Clock.Deadline;
+    private Deadline Deadline => _bench.Clock.Deadline;
 
     private int[] Kept(int keys) => [.. Enumerable.Range(0, keys).Where(i => _cache.Contains(Key.From($"k{i}")))];
 

@@ -50,7 +50,7 @@ public sealed class QuorumReadTests
         foreach (var peer in _bench.Links[1..]) peer.Holds = true;
         var reading = ReadAsync();
         Assert.Single(Asked());
-        _bench.Pass(_bench.Cluster.Timing.Hedge);
+        _bench.Pass(_bench.Clock.Timing.Hedge);
         Assert.Equal(2, Asked().Count());
         _bench.Links[2].Release();
         Assert.Equal("x", Bench.TextOf((await reading.Soon())!.Entry));
@@ -67,8 +67,8 @@ public sealed class QuorumReadTests
         WeakReference ReadWithoutSecondPeer()
         {
             Store("x", 1, 0, 1, 2);
-            var reading = QuorumRead.RunAsync(_bench.Cluster, K, _bench.Cluster.Clock.Deadline);
-            _bench.Pass(_bench.Cluster.Timing.Hedge);
+            var reading = _bench.Services.QuorumReader.ReadAsync(K, _bench.Clock.Deadline);
+            _bench.Pass(_bench.Clock.Timing.Hedge);
             _bench.Links[2].Release();
             Assert.True(reading.IsCompleted);
             return new(reading.Result!.Entry!.Value);
@@ -85,9 +85,9 @@ public sealed class QuorumReadTests
 
         async Task AskAsync()
         {
-            var request = _bench.Cluster.Replicas.Ask(new Request.Read(K, _bench.Epoch, Ballot.None));
-            var deadline = _bench.Cluster.Clock.Deadline;
-            var answers = await Majority.AskAsync(_bench.Cluster, request, reply => reply, deadline);
+            var request = _bench.Replicas.Ask(new Request.Read(K, _bench.Epoch, Ballot.None));
+            var deadline = _bench.Clock.Deadline;
+            var answers = await Majority.AskAsync(_bench.Replicas, request, reply => reply, deadline);
             answer = new(answers![0]);
         }
     }
@@ -112,9 +112,9 @@ public sealed class QuorumReadTests
     {
         foreach (var peer in _bench.Links[1..]) peer.Holds = true;
         var reading = ReadAsync();
-        _bench.Pass(_bench.Cluster.Timing.Hedge);
+        _bench.Pass(_bench.Clock.Timing.Hedge);
         Assert.False(reading.IsCompleted);
-        _bench.Pass(_bench.Cluster.Timing.Round);
+        _bench.Pass(_bench.Clock.Timing.Round);
         Assert.Null(await reading.Soon());
         foreach (var peer in _bench.Links[1..]) peer.Release(); // too late: changes nothing, throws nothing
     }
@@ -156,7 +156,7 @@ public sealed class QuorumReadTests
     });
 
     private Task<ProvenEntry?> ReadAsync() =>
-        QuorumRead.RunAsync(_bench.Cluster, K, _bench.Cluster.Clock.Deadline).Soon();
+        _bench.Services.QuorumReader.ReadAsync(K, _bench.Clock.Deadline).Soon();
 
     private IEnumerable<Request.Read> Asked() =>
         _bench.Links[1..].SelectMany(link => link.Of<Request.Read>());

@@ -11,7 +11,7 @@ public sealed class RefusalTests : IDisposable
     private readonly Bench _bench = new();
     private readonly KeyProposer _proposer;
 
-    public RefusalTests() => _proposer = new(Key.From("k"), _bench.Cluster);
+    public RefusalTests() => _proposer = _bench.NewProposer(Key.From("k"));
 
     public void Dispose() => _proposer.Dispose();
 
@@ -61,10 +61,10 @@ public sealed class RefusalTests : IDisposable
     {
         await ProposeAsync().Soon();
         foreach (var link in _bench.Links) link.Store.Room = DiskRoom.Full;
-        var read = await _proposer.ProposeAsync(null, _bench.Cluster.Clock.Deadline).Soon();
+        var read = await _proposer.ProposeAsync(null, _bench.Clock.Deadline).Soon();
         Assert.IsType<Outcome.Committed>(read.Result);
-        var delete = Change.Delete(_bench.Cluster.Ids.Next());
-        var deleted = await _proposer.ProposeAsync(delete, _bench.Cluster.Clock.Deadline).Soon();
+        var delete = Change.Delete(_bench.Ids.Next());
+        var deleted = await _proposer.ProposeAsync(delete, _bench.Clock.Deadline).Soon();
         Assert.IsType<Outcome.Committed>(deleted.Result);
         foreach (var link in _bench.Links) link.Store.Room = DiskRoom.Ample;
         Assert.IsType<Outcome.Committed>((await ProposeAsync().Soon()).Result);
@@ -86,20 +86,20 @@ public sealed class RefusalTests : IDisposable
     public async Task Waiting_operations_are_counted_until_they_end()
     {
         _bench.Links[1].Holds = _bench.Links[2].Holds = true;
-        var big = Change.Set(_bench.Cluster.Ids.Next(), new(new byte[Limits.ValueBytes], "a/b"));
+        var big = Change.Set(_bench.Ids.Next(), new(new byte[Limits.ValueBytes], "a/b"));
         var changes = new List<Task<Proposed>>();
         while (changes.Count < 1000 && !changes.Exists(c => c.IsCompleted))
             changes.Add(_proposer.ProposeAsync(
-                big with { Id = _bench.Cluster.Ids.Next() }, _bench.Cluster.Clock.Deadline));
+                big with { Id = _bench.Ids.Next() }, _bench.Clock.Deadline));
         Assert.InRange(changes.Count, 100, 200);
         Assert.IsType<Outcome.NotApplied>((await changes[^1]).Result);
         while (!changes.TrueForAll(c => c.IsCompleted)) _bench.Pass(100);
         foreach (var link in _bench.Links) link.Release();
-        Assert.True(_bench.Cluster.Waiting.TryEnter((int)Limits.WaitingBytes - 10_000));
+        Assert.True(_bench.Services.Waiting.TryEnter((int)Limits.WaitingBytes - 10_000));
     }
 
     private Task<Proposed> ProposeAsync() => _proposer.ProposeAsync(
-        Change.Set(_bench.Cluster.Ids.Next(), Bench.Text("x")), _bench.Cluster.Clock.Deadline);
+        Change.Set(_bench.Ids.Next(), Bench.Text("x")), _bench.Clock.Deadline);
 
     /// <summary>Ends one pause of the change, and waits until it has begun the next one or has ended.</summary>
     private async Task PassAsync(Task pending)

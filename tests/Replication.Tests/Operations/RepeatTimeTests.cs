@@ -17,19 +17,18 @@ public sealed class RepeatTimeTests
         int quiet, bool isSaid, bool isApplied)
     {
         var (bench, key) = (new Bench(), Key.From("busy"));
-        var group = bench.Cluster;
-        using var proposer = new KeyProposer(key, group);
-        var store = new KeyOperations(group, proposer);
+        using var proposer = bench.NewProposer(key);
+        var store = bench.Services.NewKeyOperations(proposer);
         for (var i = 0; i <= Limits.AppliedChanges; i++)
-            await store.ChangeAsync(key, bench.Set("v"), group.Clock.Deadline);
+            await store.ChangeAsync(key, bench.Set("v"), bench.Clock.Deadline);
         bench.Pass(quiet);
         var repeat = bench.Set("v") with
         {
             RepeatAge = TimeSpan.FromMilliseconds(1),
-            FirstReceived = new(isSaid ? group.StoreTime.Median.Earliest : 0),
+            FirstReceived = new(isSaid ? bench.StoreTime.Median.Earliest : 0),
         };
-        var dated = group.RetryLog.WithSentAfter(repeat, Arrival.Now(bench.Time));
-        var result = await store.ChangeAsync(key, dated, group.Clock.Deadline);
+        var dated = bench.Services.RetryDates.WithSentAfter(repeat, Arrival.Now(bench.Time));
+        var result = await store.ChangeAsync(key, dated, bench.Clock.Deadline);
         Assert.Equal(isApplied, result is Outcome.Committed);
     }
 }

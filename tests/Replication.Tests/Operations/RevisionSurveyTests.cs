@@ -85,7 +85,7 @@ public sealed class RevisionSurveyTests : IDisposable
         Assert.Null(await RunAsync());
         (_bench.HasVote, B.IsReachable) = (true, false);
         var running = RunAsync();
-        _bench.Pass(_bench.Cluster.Timing.Operation);
+        _bench.Pass(_bench.Clock.Timing.Operation);
         Assert.Null(await running);
     }
 
@@ -122,5 +122,6 @@ public sealed class RevisionSurveyTests : IDisposable
 
     private static void Apply(InstantLink at, Request request) => at.Answer(new PeerRequest.Protocol(request));
 
-    private Task<long?> RunAsync() => new RevisionSurvey(_bench.Cluster, _replica).RunAsync(default).Soon();
+    private Task<long?> RunAsync() =>
+        new RevisionSurvey(_bench.Role, _bench.Replicas, _bench.Clock, _replica).RunAsync(default).Soon();
 }

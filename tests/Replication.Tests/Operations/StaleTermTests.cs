@@ -16,12 +16,12 @@ public sealed class StaleTermTests : IDisposable
     public async Task A_node_that_gets_a_busy_key_back_knows_the_outcome_although_a_replica_is_slow()
     {
         Assert.IsType<Outcome.Committed>(await _three.SetAsync(Moved));
-        using var other = new KeyProposer(Moved, _three.Cluster);
+        using var other = _three.NewProposer(Moved);
         _three.Delay(2);
         for (var i = 0; i < 2 * Limits.AppliedChanges; i++)
         {
-            var change = Change.Set(_three.Cluster.Ids.Next(), Support.Bench.Text("other"));
-            Assert.IsType<Outcome.Committed>((await other.ProposeAsync(change, _three.Cluster.Clock.Deadline))
+            var change = Change.Set(_three.Ids.Next(), Support.Bench.Text("other"));
+            Assert.IsType<Outcome.Committed>((await other.ProposeAsync(change, _three.Clock.Deadline))
                 .Result);
         }
         Assert.IsType<Outcome.Committed>(await _three.SetAsync(Moved));

@@ -13,10 +13,10 @@ public sealed class StarvedTransactionTests
         const int Allowed = 1000;
         var bench = new Bench();
         var executions = 0;
-        var queue = new TransactionQueue(bench.Cluster, ExecuteAsync, () => new Outcome.NotApplied("contended"));
+        var queue = new TransactionQueue(bench.Clock, ExecuteAsync, () => new Outcome.NotApplied("contended"));
         var plan = new TransactionPlan([Key.From("k")], new HashSet<int>(), (_, _) => new(TransactionDecision.None));
 
-        var result = await queue.RunAsync(new(plan, new(plan.Identity), new(bench.Cluster.Clock.Now + Allowed))).Soon();
+        var result = await queue.RunAsync(new(plan, new(plan.Identity), new(bench.Clock.Now + Allowed))).Soon();
         Assert.Equal(new Outcome.NotApplied(reason), result);
 
         // The first execution is aborted, and the second runs out of time.

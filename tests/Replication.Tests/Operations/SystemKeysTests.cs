@@ -111,7 +111,7 @@ public sealed class SystemKeysTests : IAsyncLifetime
     {
         foreach (var disk in _cluster.Disks.Values) disk.Room = DiskRoom.Full;
         await Poll.UntilAsync("all know it", () =>
-            _cluster.Hosts.Values.All(host => host.Cluster.Refusals.NoRoom is not null));
+            _cluster.Hosts.Values.All(host => host.Services.Refusals.NoRoom is not null));
         await CommittedAsync(SetAsync("A", "k", "1", null));
         Assert.IsNotType<Outcome.Committed>(await _cluster.SetAsync("A", "k", "1"));
     }

@@ -48,7 +48,10 @@ public sealed class GoldenTests
             Forwarded + "0102" + "00" + "03AC02" + TimeHex + "EFBEADDE" + "00" + "00" + "01" + ValueHex
         },
         {
-            Forward(Change.Increment(new(ulong.MaxValue, 3), -65, Condition.Absent) with { TimeToLive = TimeSpan.FromMilliseconds(300) }),
+            Forward(Change.Increment(new(ulong.MaxValue, 3), -65, Condition.Absent) with
+            {
+                TimeToLive = TimeSpan.FromMilliseconds(300),
+            }),
             Forwarded + "FFFFFFFFFFFFFFFFFF0103" + "01" + "0200" + "00" + "00000000" + "8101" + "AC02" + "00"
         },
         {
@@ -60,7 +63,7 @@ public sealed class GoldenTests
             Forwarded + "0102" + "04" + "0000" + "00" + "00000000" + "D804" + "00" + "01" + ValueHex
         },
         {
-            Forward(new(Id, Some, default) { Kind = ChangeKind.Append, By = 300 }),
+            Forward(new(Id, Some, default) { Kind = ChangeKind.Append, Options = new() { MaxLength = 300 } }),
             Forwarded + "0102" + "04" + "0000" + "00" + "00000000" + "D804" + "00" + "01" + ValueHex
         },
         { Forward(null), "07" + KeyHex + TimeHex },

@@ -26,7 +26,7 @@ public sealed class CutChainTests : IDisposable
     {
         _replica = new(_store, e => Assert.Fail(e.ToString()));
         _bench.Links[1].Takes = (_, reply) => _asked.Writer.TryWrite(reply);
-        _chain = new(_bench.Cluster, _replica);
+        _chain = new(_bench.Replicas, _bench.Clock, _replica);
     }
 
     public void Dispose() => _replica.Dispose();
@@ -96,14 +96,14 @@ public sealed class CutChainTests : IDisposable
     {
         var bench = new Bench(voters: 6);
         var (old, next) = (new NodeSet(0b1110), new NodeSet(0b111_0000));
-        var joint = bench.Cluster.Replicas.Quorum with { Old = new(old), New = new(next) };
+        var joint = bench.Replicas.Quorum with { Old = new(old), New = new(next) };
         for (var turn = 0; turn < 6; turn++)
         {
-            var chain = bench.Cluster.Replicas.SmallestQuorum(joint, _ => true, turn)!.Value;
+            var chain = bench.Replicas.SmallestQuorum(joint, _ => true, turn)!.Value;
             Assert.Equal((true, 2, 2), (chain.Contains(Bench.A), (chain & old).Count, (chain & next).Count));
         }
         bench.Links[4].IsReachable = bench.Links[5].IsReachable = false;
-        Assert.Null(bench.Cluster.Replicas.SmallestQuorum(joint, _ => true, 0));
+        Assert.Null(bench.Replicas.SmallestQuorum(joint, _ => true, 0));
     }
 
     [Fact]

@@ -15,8 +15,8 @@ public sealed class QuorumPageTests
 
     public QuorumPageTests()
     {
-        _lister = new(
-            _bench.Cluster, _ => Task.FromResult<ReadResult>(new ReadResult.Found(Bench.Text("read"), 1, null)));
+        _lister = _bench.NewLister(
+            _ => Task.FromResult<ReadResult>(new ReadResult.Found(Bench.Text("read"), 1, null)));
     }
 
     private MemoryStore A => _bench.Links[0].Store;
@@ -83,7 +83,7 @@ public sealed class QuorumPageTests
         Everywhere("k", "proven");
         _bench.Links[silent].Holds = true;
         var listing = ListAsync();
-        _bench.Pass(_bench.Cluster.Timing.Round / 4);
+        _bench.Pass(_bench.Clock.Timing.Round / 4);
         Assert.Equal(["k=proven"], await listing);
     }
 

@@ -53,7 +53,7 @@ public sealed class SnapshotHostTests
             (await engine.ReadSnapshotAsync(caller, "", null, 1, false, default)).OrThrow().End.Cursor!)!.Cut;
 
         string? RefusalAtPeer(long id) => cluster["B"].Replica.Snapshots.Take(
-            new(id, default) { ConfigurationEpoch = host.Cluster.Replicas.Quorum.ConfigurationEpoch });
+            new(id, default) { ConfigurationEpoch = host.Replicas.Quorum.ConfigurationEpoch });
     }
 
     [Fact]

@@ -138,7 +138,7 @@ public sealed class SnapshotMergeTests
     private static long SnapshotOf(PeerRequest request) =>
         request is PeerRequest.Block block ? block.Snapshot : Assert.IsType<PeerRequest.Page>(request).Snapshot;
 
-    private SnapshotMerge NewMerge() => new(_bench.Cluster, 7, NodeSet.Of([Samples.A, Samples.B]));
+    private SnapshotMerge NewMerge() => new(_bench.Replicas, _bench.Clock, 7, NodeSet.Of([Samples.A, Samples.B]));
 
     private Task<MergedPage?> ReadAsync(string prefix = "", bool installs = true) =>
         NewMerge().ReadAsync(KeySelection.Of(new(prefix, null, 1)), Limits.PageKeys, installs).Soon();

@@ -5,13 +5,14 @@ using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Replicas;
 
 namespace OrleansKv.Replication.Support;
 
 /// <summary>
 /// Three replicas that answer immediately, a clock that the test moves, and the group of one node.
 /// </summary>
-internal sealed class Bench : ITermSource, INodeState
+internal sealed class Bench : WiredNode, ITermSource, INodeState
 {
     private readonly TermAllocator _terms = new(A, () => 1);
 
@@ -20,9 +21,7 @@ internal sealed class Bench : ITermSource, INodeState
         Links = [.. Enumerable.Range(1, voters).Select(number => new InstantLink(new((byte)number)))];
         Quorum = Quorum.Of(NodeSet.First(voters), 0);
         var links = ImmutableArray<IReplicaLink>.CastUp(Links);
-        Cluster = new(
-            this, new FixedLinks(links), this, new(A, Guid.NewGuid()), timing ?? new(), Time, 7, parked ?? new(),
-            new());
+        Wire(this, new FixedLinks(links), this, new(Time, timing ?? new()), seed: 7, parked ?? new());
     }
 
     public static NodeId A { get; } = NodeId.Parse("A");
@@ -30,8 +29,6 @@ internal sealed class Bench : ITermSource, INodeState
     public WatchedTime Time { get; } = new(new DateTimeOffset(2030, 1, 1, 0, 0, 0, TimeSpan.Zero));
 
     public ImmutableArray<InstantLink> Links { get; }
-
-    public ClusterContext Cluster { get; }
 
     public bool HasVote { get; set; } = true;
 
@@ -45,13 +42,13 @@ internal sealed class Bench : ITermSource, INodeState
 
     public static Value Text(string text) => new(System.Text.Encoding.UTF8.GetBytes(text), "text/plain");
 
-    public static string? TextOf(Entry? entry) => entry is null ? null : TextOf(new Replicas.EntryHint(entry));
+    public static string? TextOf(Entry? entry) => entry is null ? null : TextOf(new EntryHint(entry));
 
-    public static string? TextOf(Replicas.EntryHint? entry) =>
+    public static string? TextOf(EntryHint? entry) =>
         entry?.Value is { } value ? System.Text.Encoding.UTF8.GetString(value.Bytes.Span) : null;
 
     public Change Set(string text, Condition condition = default, long expiresAt = 0) =>
-        Change.Set(Cluster.Ids.Next(), Text(text), condition, expiresAt);
+        Change.Set(Ids.Next(), Text(text), condition, expiresAt);
 
     public Ballot NewTerm() => _terms.NewTerm();
 
@@ -79,7 +76,7 @@ internal sealed class Bench : ITermSource, INodeState
         {
             var lead = leads[i];
             Links[i + 1].Shows = () => lead is { } ahead
-                ? new(Cluster.StoreTime.OwnUnixNow + ahead, Cluster.StoreTime.OwnUnixNow + ahead)
+                ? new(StoreTime.OwnUnixNow + ahead, StoreTime.OwnUnixNow + ahead)
                 : ClockReading.Unknown;
         }
     }

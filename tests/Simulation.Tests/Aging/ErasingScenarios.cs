@@ -101,7 +101,7 @@ internal static class ErasingScenarios
         s.Deliver(s.Value());
         s.Deliver(prepare, s.C);
         s.Deliver(s.Delete(), s.A, s.B);
-        var configuration = s.C.Host!.Cluster.Terms.ConfigurationEpoch;
+        var configuration = s.C.Host!.Services.Terms.ConfigurationEpoch;
         s.Do(s.C, host => host.Replica.LearnAsync(s.Delete(), configuration, host.Replica.Erasures.Generation));
         s.Until("A erases the key", () => s.A.Disk.Content.Read(s.X) is null);
         var reply = s.Do(s.A, host => host.Replica.HandleCopyAsync(prepare, configuration));
@@ -117,7 +117,8 @@ internal static class ErasingScenarios
         s.World.Loses = request => request is PeerRequest.Protocol { Request: Request.Prepare m } && m.Key == s.X;
         var owner = s.World.OwnerOf(s.X);
         var retry = s.Begin(s.World.Nodes.First(node => node != owner), host => host.Operations.Keys.ChangeAsync(
-            s.X, host.Cluster.RetryLog.WithSentAfter(increment.RetriedAfter(100), host.Arrive()), host.Cluster.Clock.Deadline));
+            s.X, host.Services.RetryDates.WithSentAfter(increment.RetriedAfter(100), host.Arrive()),
+            host.Clock.Deadline));
         s.Until("the key is erased", () => s.World.Nodes.All(node => node.Disk.Content.Read(s.X)?.Entry is null));
         s.World.Loses = null;
         Expect(true, retry() is Outcome.Unknown { IsForgotten: true }, "the retry is forgotten");

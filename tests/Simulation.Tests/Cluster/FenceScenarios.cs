@@ -97,5 +97,6 @@ internal static class BusyKey
     public static Entry After(Entry start, int first, int count) => Batch.Apply(
         start, Enumerable.Range(first, count).Select(number => new Proposal(Put(number), long.MaxValue))).Entry;
 
-    public static IdQuery Query(int number, Entry chosen) => new(Key, Put(number).Change.Id, 0, new(Time), chosen.Horizon);
+    public static IdQuery Query(int number, Entry chosen) =>
+        new(Key, Put(number).Change.Id, 0, new(Time), chosen.Horizon);
 }

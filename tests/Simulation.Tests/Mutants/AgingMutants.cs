@@ -67,7 +67,7 @@ internal static class AgingMutants
         Scripted("nodes that are late with their own expiries take over those of others", "AllNodesAreLateWithExpiries",
             new(typeof(ExpiryTurns), "TurnOf", "Math.Max(dueAt, lateAt)", "dueAt")),
         Scripted("a retry that is young enough on arrival stays so", "ARetryWaitsWhileItsKeyIsErased",
-            new(typeof(RetryLogCopy), "MayOutliveTombstone", "+ timing.Operation", "")),
+            new(typeof(RetryDates), "MayOutliveTombstone", "+ timing.Operation", "")),
         new("a proposer that claims its key again builds on the entry of its old term", 1,
             new Edit(typeof(Proposer), "TryAdoptAgain", "DropTerm();", ""))
         {

@@ -12,7 +12,7 @@ namespace OrleansKv.Simulation.Mutants;
 internal static class ClockMutants
 {
     public static Edit IgnoresTheNote =>
-        new(typeof(RetryLogCopy), "LookUp", "> attempt.LastSentBy.Milliseconds", "< 0");
+        new(typeof(RetryDates), "LookUp", "> attempt.LastSentBy.Milliseconds", "< 0");
 
     public static IEnumerable<Mutant> All =>
     [
@@ -22,14 +22,14 @@ internal static class ClockMutants
             Theme = "clocks",
         },
         new("a change that expires a value on its way asks no other clock", 200, new Edit(
-            typeof(KeyOperations), "OverdueEntry", "&& cluster.StoreTime.IsDue(entry)",
-            "&& entry.IsOverdue(cluster.StoreTime.OwnUnixNow)"))
+            typeof(KeyOperations), "OverdueEntry", "&& storeTime.IsDue(entry)",
+            "&& entry.IsOverdue(storeTime.OwnUnixNow)"))
         {
             Theme = "clocks",
         },
         new("a batch that expires and writes in one accept asks no other clock", 200,
-            new Edit(typeof(KeyOperations), "ChangeAsync", "Math.Min(began, cluster.StoreTime.Median.Earliest)",
-                "cluster.StoreTime.OwnUnixNow"),
+            new Edit(typeof(KeyOperations), "ChangeAsync", "Math.Min(began, storeTime.Median.Earliest)",
+                "storeTime.OwnUnixNow"),
             new Edit(
                 typeof(Batch), "Decide", "if (attempt.FindsOverdue(Entry))",
                 """
@@ -40,13 +40,13 @@ internal static class ClockMutants
             Theme = "clocks",
         },
         new("a time to live counts by the clock of the proposer", 100, new Edit(
-            typeof(ClockWait), "WaitForClocksAsync", "{ IsKnown: true, Latest: var now }) return now;",
-            "{ IsKnown: true }) return cluster.StoreTime.OwnUnixNow;"))
+            typeof(ClockWait), "UntilKnownAsync", "{ IsKnown: true, Latest: var now }) return now;",
+            "{ IsKnown: true }) return storeTime.OwnUnixNow;"))
         {
             Theme = "clocks",
         },
         new("a time to live counts from the slower of two clocks", 500, new Edit(
-            typeof(ClockWait), "WaitForClocksAsync", "{ IsKnown: true, Latest: var now }",
+            typeof(ClockWait), "UntilKnownAsync", "{ IsKnown: true, Latest: var now }",
             "{ IsKnown: true, Earliest: var now }"))
         {
             Theme = "clocks",
@@ -76,7 +76,7 @@ internal static class ClockMutants
             new(typeof(Batch), "Decide", "Clock?.MayBeMisdated(change) is true", "Counter < 0")),
         Wrong("an id is recorded before its note", "IdsAndClearsFollowTheirNotes", IgnoresTheNote),
         Wrong("segments expire by the new time", "NotesOutliveAStepForward",
-            new(typeof(Expirer), "DueEntry", "at > _cluster.RetryLog.ExpiryTime", "at < 0")),
+            new(typeof(Expirer), "DueEntry", "at > _retryLog.ExpiryTime", "at < 0")),
         Wrong("times are lowered without a wait", "FutureIdsHeal",
             new(typeof(ClockAgreement), "CorrectionOf", "return isSteady &&", "return")),
         Wrong("times are backdated although a clock was not watched", "AnUnseenClockMayBeAhead",
@@ -86,7 +86,7 @@ internal static class ClockMutants
         Wrong("a watch of histories continues", "AWatchOfHistoriesResyncs",
             new(typeof(WatchCursor), "SpansAStepBack", "_trail is not null", "_trail is { Position.From: < 0 }")),
         Wrong("two clocks that disagree decide immediately", "AStartingNodeWaitsForTheThirdClock",
-            new(typeof(ClockWait), "WaitForClocksAsync", "!awaitsThird &&", "")),
+            new(typeof(ClockWait), "UntilKnownAsync", "!awaitsThird &&", "")),
         Wrong("two clocks decide while the third is slow to answer", "AStartingNodeWaitsForASlowClock",
             new(typeof(ClockAgreement), "IsPremature", "< WaitForLiveVoter", "< 0")),
         Wrong("a frozen clock also counts for a dead node", "AFrozenClockDoesNotCountForADeadNode",
@@ -100,7 +100,7 @@ internal static class ClockMutants
         Wrong("a freeze is none", "AFreezeCountsAsAStep",
             new(typeof(RecentLeads), "AreSteadySince", "most - least <= ClockCheck.Tolerance", "true")),
         Wrong("the arrival of a proxy's copy dates a retry", "AProxyResendsAFirstAttempt",
-            new(typeof(RetryLogCopy), "WithSentAfter", "reported > sentBy + ClockSlack ? 0 :", "")),
+            new(typeof(RetryDates), "WithSentAfter", "reported > sentBy + ClockSlack ? 0 :", "")),
         Wrong("locks stay queued for the old time", "LeasesAndLocksEndAfterAStepBack",
             new(typeof(Expirer), "Step", "|| stepsBack != _stepsBack", "")),
     ];

@@ -12,7 +12,7 @@ internal static class FenceMutants
         new("a change without an answer is simply sent again", 100, new Edit(
             typeof(ChangeDispatcher), "CloseFenceAsync", "var closing =",
             """
-            if (!cluster.Clock.IsPast(deadline)) return (new Outcome.Fenced(0, fence.Epoch, default), failed);
+            if (!clock.IsPast(deadline)) return (new Outcome.Fenced(0, fence.Epoch, default), failed);
             var closing =
             """))
         {
@@ -40,7 +40,7 @@ internal static class FenceMutants
             Theme = "owners-and-clears",
         },
         new("a change is repeated although its tombstone may be erased", 1000, new Edit(
-            typeof(ChangeDispatcher), "JudgeAsync", ">= cluster.Timing.Grace", "< 0"))
+            typeof(ChangeDispatcher), "JudgeAsync", ">= clock.Timing.Grace", "< 0"))
         {
             Theme = "owners-and-erasing",
         },

@@ -12,7 +12,7 @@ internal static class FloorMutants
         Wrong("a raised floor has no seal", "ARaisedFloorEndsTheShareTermOfAnAbsentNode",
             new(typeof(FloorRaise), "TryAsync", "seal, floor)", "Ballot.None, floor)")),
         Wrong("a raised floor is not sent to a node that returns", "ARaisedFloorFollowsANode",
-            new(typeof(FloorRaise), "DeliverAsync", "+ cluster.Timing.Grace", "")),
+            new(typeof(FloorRaise), "DeliverAsync", "+ clock.Timing.Grace", "")),
         Wrong("a raised floor leaves tombstones below it", "ARaisedFloorLiftsTombstonesAndKeepsValues",
             new(typeof(FloorRaise), "RaiseTombstoneAsync", "entry.Revision >= floor", "entry.Revision >= 0")),
         Wrong("a raised floor lifts a locked tombstone", "ARaisedFloorWaitsForALock",

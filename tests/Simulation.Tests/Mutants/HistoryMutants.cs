@@ -20,8 +20,8 @@ internal static class HistoryMutants
     private static readonly Edit ReadsItsOwnReplica = new(
         typeof(KeyHistories), "VisibleAsync", "var read = await ChosenAsync();",
         """
-        var request = new Request.Read(key, cluster.Terms.Epoch, default);
-        var own = await cluster.Replicas.Links[0].AskAsync(request, cluster);
+        var request = new Request.Read(key, terms.Epoch, default);
+        var own = await replicas.Links[0].AskAsync(request, replicas);
         var read = own is Reply.ReadAnswer answer ? new ProvenEntry(answer.Entry) : null;
         """);
 
@@ -70,7 +70,7 @@ internal static class HistoryMutants
             new(typeof(Batch), "Write", "attempt.HistoryLoss",
                 "change.Kind == ChangeKind.GetAndDelete ? HistoryCut.Taken : attempt.HistoryLoss")),
         Wrong("a delete keeps its value on full disks", "AFullDiskTakesADeleteAndAPurge",
-            new(typeof(PolicyRounds), "Covered", "HistoryCut.FullDisk", "HistoryCut.None")),
+            new(typeof(PolicyReader), "Covered", "HistoryCut.FullDisk", "HistoryCut.None")),
         Wrong("a deleted key is erased with its history", "ADeletedKeyIsErasedAfterItsHistory",
             new(typeof(Entry), "IsVacant", "&& !HasPast", "")),
         Wrong("a record brings no policy", "AGroupKeepsEachMember",
@@ -106,7 +106,7 @@ internal static class HistoryMutants
         Full("a full replica stores every tombstone", "ATombstoneBringsNoRefusedValue",
             new(typeof(Replication.Replicas.FullDiskRules), "AddsNoValue", "entry.IsVacant", "entry.IsTombstone")),
         Full("a node that is down counts as full", "ADeleteKeepsItsHistoryDuringARestart",
-            new(typeof(PolicyRounds), "Covered", "link.HasRoom", "link.HasRoom && link.IsReachable")),
+            new(typeof(PolicyReader), "Covered", "link.HasRoom", "link.HasRoom && link.IsReachable")),
         Full("a purge has reached every replica that answers", "APurgeNamesTheReplicasThatItMissed",
             new(typeof(StaleReplicas), "FindAsync", ">= pair.Second", ">= Ballot.None")),
     ];

@@ -57,7 +57,7 @@ internal static class ModelMutants
         Seen("a read expires a value early", "leases",
             new Edit(typeof(StoreTime), "IsDue", "Median.Earliest", "Median.Earliest + 200")),
         Seen("a read shows an overdue value", "stranded", new Edit(
-            typeof(KeyOperations), "ResultOrExpireAsync", "!cluster.StoreTime.IsDue(entry)", "entry.Revision >= 0")),
+            typeof(KeyOperations), "ResultOrExpireAsync", "!storeTime.IsDue(entry)", "entry.Revision >= 0")),
         Seen("a transaction drops a time to live", "transaction-leases",
             new Edit(typeof(TransactionRules), "Writes", "update.Expiry.Milliseconds", "0")),
         Seen("values expire early among transactions", "transaction-leases",

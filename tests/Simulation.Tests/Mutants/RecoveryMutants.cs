@@ -16,8 +16,8 @@ internal static class RecoveryMutants
         typeof(NonVoterRequests), "IsAllowed", "read.Epoch <= clearEpoch", "read is not null");
 
     private static readonly Edit ReadsInOwnEpoch = new(
-        typeof(Replication.Operations.Reads.QuorumRead), "QuorumRead",
-        "cluster.Node.HasVote ? cluster.Terms.Epoch : ReplicaState.Initial.Epoch", "cluster.Terms.Epoch");
+        typeof(Replication.Operations.Reads.QuorumReader), "Create",
+        "role.HasVote ? terms.Epoch : ReplicaState.Initial.Epoch", "terms.Epoch");
 
     private static readonly Edit BelievesCopies = new(
         typeof(HelloJudge), "TrustIn", "if (met.Contradiction(hello) is not null)", "if (hello is null)");
@@ -52,7 +52,7 @@ internal static class RecoveryMutants
         In("cleared-copy", "a key's grain adopts the clear epoch of a non-voter's read", new(
             typeof(NonVoterRequests), "IsAllowed", "get.Read.Epoch <= clearEpoch", "get is not null")),
         In("cleared-copy", "a non-voter answers a local read from its own rows", new(
-            typeof(NodeStore), "ReadLocalAsync", "_cluster.Node.IsNonVoter &&", "_cluster.Node.IsOutside &&")),
+            typeof(NodeStore), "ReadLocalAsync", "_role.IsNonVoter &&", "_role.IsOutside &&")),
         In("cleared-copy-stops", "a non-voter announces its status under the name of a voter",
             new(typeof(NonVoterRequests), "IsAllowed", "_ => false", "_ => request is PeerRequest.News"),
             new Edit(typeof(CatchUpService), "StatusOf", "status.HasVote ?", "status.Epoch > 0 ?")),

@@ -37,7 +37,7 @@ internal static class ReplicationMutants
             typeof(KeyOperations), "ResultOrExpireAsync", "return await ExpireAsync(key, entry, deadline) switch",
             "return (await Task.FromResult<Outcome>(new Outcome.Committed(0, false))) switch")),
         Rare("the age of a retry has no slack", "ARetryIsSlow",
-            new(typeof(RetryLogCopy), "WithSentAfter", "+ AgeSlack", "")),
+            new(typeof(RetryDates), "WithSentAfter", "+ AgeSlack", "")),
         Rare("a repeat whose id is not found is applied", "ARetryIsSlow",
             new(typeof(Batch), "Decide", "attempt.MayBeDroppedBy(Entry)", "Entry.Since < 0")),
         Rare("the time of a dropped id is forgotten", "ARetryIsSlow",
@@ -76,10 +76,10 @@ internal static class ReplicationMutants
             """)),
         new("a clear or a listing asks one replica", 200, new Edit(
             typeof(Majority), "AskEachAsync", "new Tally(quorum)",
-            "new Tally(Quorum.Of(NodeSet.Of(cluster.Self), 0))")),
+            "new Tally(Quorum.Of(NodeSet.Of(self), 0))")),
         new("a quorum read believes one replica", 50, new Edit(
             typeof(Replication.Operations.Reads.QuorumRead), "QuorumRead", "_tally = new(_quorum);",
-            "_tally = new(Quorum.Of(NodeSet.Of(cluster.Self), 0));")),
+            "_tally = new(Quorum.Of(NodeSet.Of(replicas.Self), 0));")),
         new("a replica says that it has what its reader has, whatever it has", 50, new Edit(
             typeof(Replication.Replicas.Replica), "TryAnswerFromMemory",
             "&& _store.IsKnownToHold(read.Key, known, request.Epoch)",

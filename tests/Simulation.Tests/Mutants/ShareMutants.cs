@@ -21,7 +21,7 @@ internal static class ShareMutants
         },
         new("the own replica does not promise a share term", 1, new Edit(
             typeof(SharePreparer), "TryPrepareAsync",
-            "if (!await PromisesAsync(cluster.Replicas.Links[0], request)) return null;", ""))
+            "if (!await PromisesAsync(replicas.Links[0], request)) return null;", ""))
         {
             Theme = "ALateAcceptIsRefusedByTheOwner",
         },
@@ -43,7 +43,7 @@ internal static class ShareMutants
         },
         new("a share term is below the ballots of its node's rows", 1, new Edit(
             typeof(SharePreparer), "NextRequest",
-            "cluster.Terms.Observe(store.HighestOfAll?.Ballot ?? Ballot.None);", ""))
+            "terms.Observe(store.HighestOfAll?.Ballot ?? Ballot.None);", ""))
         {
             Theme = "AKeyWithAValueNeedsNoPrepareAfterARestart",
         },

@@ -19,7 +19,7 @@ internal static class SlownessMutants
         Slow("listings ask a slow node first", "far",
             new(typeof(ReplicaSet), "SmallestQuorum", "chosen - Avoided", "chosen")),
         Slow("expiries wait for a slow node", "congested",
-            new(typeof(BackgroundWork), "BackgroundWork", "| cluster.Replicas.Unfit", "")),
+            new(typeof(BackgroundWork), "BackgroundWork", "| services.Replicas.Unfit", "")),
         Slow("a delay is not compared with that of the other nodes", "all-far",
             new(typeof(DelayJudge), "Add", "Factor * usual", "0")),
         Slow("one pause makes a node slow", "pauses", new(typeof(DelayJudge), "Add", ">= ToConvict", ">= 2")),

@@ -24,7 +24,7 @@ internal static class SnapshotMutants
     [
         new("a backup reads one replica", 300, new Edit(
             typeof(SnapshotReader), "TryCutAsync", "if (chain is not { } nodes) return default;",
-            "var nodes = Consensus.NodeSet.Of([cluster.Self]);")),
+            "var nodes = Consensus.NodeSet.Of([replicas.Self]);")),
         new("a cut does not check that nothing was committed", 1000, new Edit(
             typeof(CutChain), "PassOn", "hold.IsUnbroken ? null : TooSlow(next.Node)", "(string?)null")),
         new("a backup skips tombstones", 300, new Edit(

@@ -21,10 +21,10 @@ internal static class StrandedMutants
     public static IEnumerable<Mutant> All =>
     [
         Wrong("an expiry deletes the revision of a local row", "AStrandedExpiryLeavesALaterPut",
-            new(typeof(KeyMaintenance), "ExpireAsync", "if (await cluster.WaitForClocksAsync", """
+            new(typeof(KeyMaintenance), "ExpireAsync", "if (await clockWait.UntilKnownAsync", """
                 if (!overdue.IsNone)
                     return await keys.ChangeAsync(key, Change.Delete(expiry.Id, overdue.Milliseconds), deadline);
-                if (await cluster.WaitForClocksAsync
+                if (await clockWait.UntilKnownAsync
                 """),
             new(typeof(Expirer), "ExpireAsync", "new(overdue.ExpiresAt)",
                 "new(((ReadResult.Found)overdue.ToLocalAnswer()).Revision)")),
@@ -46,7 +46,7 @@ internal static class StrandedMutants
         Wrong("a clear is installed without being chosen", "AClearThatOneNodeInstalledIsFinished", new Edit(
             typeof(Clearing), "RunAsync", "await ChooseAsync(next, deadline)", "(next, default(Outcome))")),
         Wrong("the survivors do not install a chosen clear", "AClearThatOneNodeInstalledIsFinished", new Edit(
-            typeof(ControlKeySettler), "CheckAsync", "_clearTarget > cluster.Terms.Epoch", "_clearTarget < 0")),
+            typeof(ControlKeySettler), "CheckAsync", "_clearTarget > terms.Epoch", "_clearTarget < 0")),
         Wrong("a listing shows a clear that no majority knows", "AClearThatAListingShowedIsFinal",
             new Edit(typeof(QuorumScan), "AskAsync", "pages.All(page => page.Epoch == epoch) ||", "epoch >= 0 ||")),
         Wrong("a bare promise is not settled", "AClearThatOneNodeAcceptedNeverHappens",
@@ -73,11 +73,11 @@ internal static class StrandedMutants
             new Edit(typeof(PolicyEdits), "WriteAsync", "if (changesNothing && table.Version == 0)",
                 "if (changesNothing) return new Outcome.Committed(table.Version, false); if (changesNothing)")),
         Wrong("a slow edit overwrites a later one", "ASlowPolicyLosesToALaterOne",
-            new Edit(typeof(PolicyEdits), "WriteAsync", "|| cluster.Clock.IsPast(firstDeadline)", "")),
+            new Edit(typeof(PolicyEdits), "WriteAsync", "|| clock.IsPast(firstDeadline)", "")),
         Wrong("a change of the voters begins after a pause", "APausedNodeDropsItsCommands",
-            new Edit(typeof(VoterChanges), "RunAsync", "cluster.Pauses.HasResumed", "since < 0")),
+            new Edit(typeof(VoterChanges), "RunAsync", "pauses.HasResumed", "since < 0")),
         Wrong("a control key is changed after a pause", "APausedNodeDropsItsCommands", new Edit(
-            typeof(KeyProposer), "RefusalOf", "_cluster.Pauses.HasResumed", "_cluster.Clock.Now < 0")),
+            typeof(ProposalGate), "RefusalOf", "pauses.HasResumed", "call.Deadline < 0")),
         Wrong("a node serves before it has finished its clear", "ARestartFinishesAClearFirst",
             new Edit(typeof(BackgroundWork), "BackgroundWork", "_settler.CheckForInterruptedClear();", "")),
         Wrong("a ready node rejects a put while it finishes its clear", "AReadyNodeDelaysAPutUntilItsClearIsFinished",

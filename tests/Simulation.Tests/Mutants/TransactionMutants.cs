@@ -46,15 +46,15 @@ internal static class TransactionMutants
         Wrong("a commit has no condition", "AnAbortedAttemptCommitsNothing", CommitsAlways),
         Wrong("an abort deletes the slot, so that it can be erased", "AChangeWaitsForALock", new Edit(
             typeof(LockResolver), "Decision",
-                "Change.Set(cluster.Ids.Next(), record, Condition.At(execution.Revision))",
-            "record.Bytes.IsEmpty ? Change.Delete(cluster.Ids.Next()) : Change.Set(cluster.Ids.Next(), record)")),
+                "Change.Set(ids.Next(), record, Condition.At(execution.Revision))",
+            "record.Bytes.IsEmpty ? Change.Delete(ids.Next()) : Change.Set(ids.Next(), record)")),
         Wrong("a failed comparison is answered without a commit", "AFailedComparisonIsProven", new Edit(
             typeof(GroupExecution), "CommitAsync", "if (hasWon is not true)",
                 "if (hasWon is not true && writes.Count > 0)")),
         Wrong("an unknown commit is only read", "AnUnknownCommitIsSettled", new Edit(
             typeof(SlotPool), "DecideAsync", "if (first.Result is not Outcome.Unknown)",
             """
-            if (await Reads.QuorumRead.RunAsync(cluster, execution.SlotKey, new(cluster.Clock.Now + 5)) is var read
+            if (await quorumReader.ReadAsync(execution.SlotKey, new(clock.Now + 5)) is var read
                 && !(read?.Entry?.Revision > execution.Revision))
             """)),
         Wrong("a release ignores the base", "ALateLockWritesNothing",
@@ -77,7 +77,7 @@ internal static class TransactionMutants
                 "|| (slot.IsOpen(execution) && !mustEnd)")),
         Wrong("a waiter never aborts an attempt by its age", "AChangeWaitsForALock",
             new(typeof(LockWait), "Tick", "now >= end", "false"),
-            new(typeof(Expirer), "NoteLock", "cluster.Timing.Suspicion", "cluster.Timing.Operation")),
+            new(typeof(Expirer), "NoteLock", "clock.Timing.Suspicion", "clock.Timing.Operation")),
         Wrong("a release takes an accept of its own", "OneAcceptReleasesAndServes",
             new Edit(typeof(Proposer), "NextBatch", "var changes =", "if (next.IsAltered) return next; var changes =")),
         Wrong("waiting locks are served as they arrived", "OneAcceptReleasesAndServes",
@@ -91,9 +91,9 @@ internal static class TransactionMutants
             new Edit(typeof(LockResolver), "VisibleAsync", "await again()", "new(locked)")),
         Wrong("a get reads the slot at one replica", "AGetReadsTheSlotAtAMajority", new Edit(
             typeof(LockResolver), "ReadAsync",
-                "await QuorumRead.RunAsync(cluster, execution.SlotKey, deadline) is { } read",
+                "await quorumReader.ReadAsync(execution.SlotKey, deadline) is { } read",
             """
-            await cluster.Replicas.Links[0].AskAsync(new Request.Read(execution.SlotKey, 0, Ballot.None), cluster)
+            await replicas.Links[0].AskAsync(new Request.Read(execution.SlotKey, 0, Ballot.None), replicas)
                 is Reply.ReadAnswer read
             """)),
         Wrong("an overdue value under a lock is absent without its expiry", "ALockedValueExpiresThroughConsensus",
@@ -123,10 +123,10 @@ internal static class TransactionMutants
         Wrong("two reads are compared without a time limit", "EqualReadsProveAnInstant",
             new Edit(typeof(InstantRead), "IsOneInstant", "elapsed < grace / 2 &&", "")),
         Wrong("a repeat is not looked for under the locks", "ARepeatIsAppliedOnce",
-            new Edit(typeof(TransactionRules), "Earlier", "stamp.Change.Fingerprint == 0",
+            new Edit(typeof(EarlierCommits), "Earlier", "stamp.Change.Fingerprint == 0",
                 "stamp.Change.RepeatAge == TimeSpan.Zero")),
         Wrong("a repeat is applied although its id may be gone", "ARepeatIsAppliedOnce",
-            new Edit(typeof(TransactionRules), "Earlier", "stamp.MayBeDroppedBy(entries[index])", "false"),
+            new Edit(typeof(EarlierCommits), "Earlier", "stamp.MayBeDroppedBy(entries[index])", "false"),
             new Edit(typeof(EarlierCommits), "FindAsync",
                 "stamp.Change.Fingerprint != 0", "stamp.Change.Fingerprint == 0")),
     ];

@@ -26,15 +26,15 @@ internal static class VoterChangeMutants
     private static IEnumerable<Mutant> OfDecisions =>
     [
         In("unfinished-decision", "a voter decides about the next configuration alone", new(
-            typeof(Succession), "DecideAsync", "FixedQuorum.OfOld(cluster, quorum)",
-            "FixedQuorum.Of(cluster, Quorum.Of(NodeSet.Of(cluster.Self), quorum.ConfigurationEpoch))")),
+            typeof(Succession), "DecideAsync", "OldVotersOf(quorum)",
+            "CountedBy(Quorum.Of(NodeSet.Of(replicas.Self), quorum.ConfigurationEpoch))")),
         In("unfinished-decision", "a successor is adopted before it is chosen", new(
             typeof(Succession), "DecideAsync", "if (proposed.Entry?.Value is not { } value)",
             "if ((proposed.Entry ?? replica.Store.Read(KeyOf(current))?.Entry)?.Value is not { } value)")),
         In("used-disk", "one key decides about all configurations", new(
             typeof(Succession), "DecideAsync", "KeyOf(current)", "KeyOf(current with { ConfigurationEpoch = 1 })")),
         In("new-voters-die", "the new voters are asked about the next configuration too", new(
-            typeof(Succession), "DecideAsync", "FixedQuorum.OfOld(", "FixedQuorum.Of(")),
+            typeof(Succession), "DecideAsync", "OldVotersOf(", "CountedBy(")),
         In("used-disk", "a removed disk is added again as it is", new(
             typeof(Voters), "LoseVote", "_loss = reason;", "")),
         In("late-cancel", "a new disk is only asked whether it is empty", new(

@@ -99,7 +99,7 @@ internal sealed class RetriedCall
 
         public static FrontEnd Of(ReplicaHost host)
         {
-            var engine = new StoreEngine(host.Store, host.Watches, host.Ids, new(), host.Cluster.StoreTime);
+            var engine = new StoreEngine(host.Store, host.Watches, host.Ids, new(), host.StoreTime);
             return new(engine, new(engine));
         }
     }

@@ -64,7 +64,7 @@ internal static class RetryScenarios
         this TransactionScript s, params RetriedCall[] calls)
     {
         var owner = s.World.OwnerOf(Counter);
-        s.Do(owner, host => host.Cluster.ReadRetryLogAsync(host.Cluster.Clock.Deadline));
+        s.Do(owner, host => host.Services.RetryLogRounds.ReadAsync(host.Clock.Deadline));
         owner.Process!.Pause(1500);
         s.Pass(1000);
         var answers = Array.ConvertAll(calls, call => s.Succeed(s.Other(owner), call, age: 900));
@@ -137,7 +137,7 @@ internal static class RetryScenarios
     {
         var (owner, _) = s.RetryElsewhere(Increment("i"));
         s.Do(s.Other(owner), host =>
-            host.Operations.Keys.ChangeAsync(Counter, Change.Delete(s.World.NewId()), host.Cluster.Clock.Deadline));
+            host.Operations.Keys.ChangeAsync(Counter, Change.Delete(s.World.NewId()), host.Clock.Deadline));
         s.Until("the key is erased", () => s.World.Nodes.All(node => node.Disk.Content.Read(Counter) is null));
         Expect(Forgotten, s.Send(owner, Increment("i")), "the first attempt");
     }
@@ -200,7 +200,7 @@ internal static class RetryScenarios
         foreach (var (call, answer) in Calls.Zip(first)) Expect(answer, s.Send(s.B, call, age: 500), call.Name);
         foreach (var lost in new[] { Increment("1"), Transfer("2"), Push("3"), Take("4") })
             Expect(Refused, s.Send(s.B, lost, age: 500), "a retry without a note");
-        Expect(4, s.World.Nodes.Sum(node => node.Host!.Cluster.RetryLog.Refused), "the refusals that were counted");
+        Expect(4, s.World.Nodes.Sum(node => node.Host!.Services.RetryLog.Refused), "the refusals that were counted");
         Expect(ProblemCodes.ManyRetries, s.B.Host!.Status.ProblemCode, "the problem in the status");
         s.Succeed(s.B, Increment("no retry"));
         // The first push starts alone, and the others share a transaction.
@@ -215,7 +215,7 @@ internal static class RetryScenarios
         var many = Enumerable.Range(1, RetryLog.Capacity).Select(n => new RetryNote((ulong)n, n, (uint)(now / 1000)));
         foreach (var notes in many.Chunk(50_000))
             full = full.After(RetryLogPage.Of(full.Head.Successor(notes, 1, now), full.Version.Revision + 1), now, now);
-        foreach (var node in s.World.Nodes) node.Host!.Cluster.RetryLog.Keep(full, 0);
+        foreach (var node in s.World.Nodes) node.Host!.Services.RetryLog.Keep(full, 0);
     }
 
     /// <summary>Retries are noted in segments that one node misses, and the dropped ids are lost.</summary>
@@ -248,7 +248,7 @@ internal static class RetryScenarios
         Expect(true, heads.Max(head => head.Value?.Bytes.Length) < 3000, "every head is short");
         Expect(1, heads.Max(head => head.Revision) / each + 1, "the writes of the head, in 150s");
         foreach (var node in s.World.Nodes)
-            Expect(3 * each, s.Do(node, host => host.Cluster.ReadRetryLogAsync(host.Cluster.Clock.Deadline))!
+            Expect(3 * each, s.Do(node, host => host.Services.RetryLogRounds.ReadAsync(host.Clock.Deadline))!
                 .CountAt(s.World.EarliestClock), $"the notes at {node.Id}");
     }
 
@@ -261,9 +261,9 @@ internal static class RetryScenarios
         byte[] bytes = [1, 0, .. note.Bytes.Span]; // the first clear epoch, which has no time
         var old = new Value(bytes, Value.Binary);
         s.Do(s.A, host => host.Operations.Keys.ChangeAsync(
-            RetryLogPage.Key, Change.Set(s.World.NewId(), old), host.Cluster.Clock.Deadline));
+            RetryLogPage.Key, Change.Set(s.World.NewId(), old), host.Clock.Deadline));
         s.Succeed(s.B, Increment("new"), age: 10);
-        var log = s.Do(s.C, host => host.Cluster.ReadRetryLogAsync(host.Cluster.Clock.Deadline))!;
+        var log = s.Do(s.C, host => host.Services.RetryLogRounds.ReadAsync(host.Clock.Deadline))!;
         Expect((true, 2L), (log.Head.IsSegmented, log.FirstSentAfter(retry).Milliseconds), "the old note");
     }
 

@@ -108,7 +108,8 @@ internal static class WrongTimeScenarios
     private static void IdsAndClearsFollowTheirNotes(TransactionScript s)
     {
         var change = Change.Increment(s.World.NewId(), 1).RetriedAfter(100);
-        var transaction = new Change(s.World.NewId(), null, default) { RepeatAge = TimeSpan.FromMilliseconds(100), Fingerprint = 1 };
+        var transaction = new Change(s.World.NewId(), null, default) { RepeatAge = TimeSpan.FromMilliseconds(
+            100), Fingerprint = 1 };
         s.Note(change, transaction);
         var date = s.ReadLog().LatestDate;
         s.StepTo(-Hour);
@@ -131,7 +132,7 @@ internal static class WrongTimeScenarios
         s.Restart(() => { });
         Expect(Forgotten, s.Send(s.B, Increment("i")), "the first attempt");
         s.AwaitHealing();
-        s.Until("the notes expire", () => s.World.Nodes.All(node => node.Host!.Cluster.RetryLog.Count == 0));
+        s.Until("the notes expire", () => s.World.Nodes.All(node => node.Host!.Services.RetryLog.Count == 0));
     }
 
     private static void FutureIdsHeal(TransactionScript s)
@@ -253,9 +254,9 @@ internal static class WrongTimeScenarios
             s.C.SetClock(Year);
             s.World.Cut(s.B.Id, s.C.Id);
             s.C.Start();
-            s.Until("C knows two clocks", () => s.C.Host is { IsReady: true, Cluster.StoreTime.Median.IsKnown: true });
+            s.Until("C knows two clocks", () => s.C.Host is { IsReady: true, StoreTime.Median.IsKnown: true });
             var put = Change.Set(s.World.NewId(), Attempt.ValueOf(1)).Lasting(30_000);
-            return s.Begin(s.C, host => host.Operations.Keys.ChangeAsync(s.X, put, host.Cluster.Clock.Deadline));
+            return s.Begin(s.C, host => host.Operations.Keys.ChangeAsync(s.X, put, host.Clock.Deadline));
         }
     }
 
@@ -302,7 +303,7 @@ internal static class WrongTimeScenarios
     private static void ASlewedNodeServesRetries(TransactionScript s)
     {
         s.DropIdsLongAgo();
-        while (s.B.Host!.Cluster.Steps.Last is null) s.Slew(s.B, 1000);
+        while (s.B.Host!.Services.Steps.Last is null) s.Slew(s.B, 1000);
         s.Succeed(s.B, Increment("lost"), age: 1000);
     }
 
@@ -352,7 +353,7 @@ internal static class WrongTimeScenarios
     private static Outcome Lease(this TransactionScript s, ShellNode node)
     {
         var put = Change.Set(s.World.NewId(), Attempt.ValueOf(1)).Lasting(30_000);
-        return s.Do(node, host => host.Operations.Keys.ChangeAsync(s.X, put, host.Cluster.Clock.Deadline));
+        return s.Do(node, host => host.Operations.Keys.ChangeAsync(s.X, put, host.Clock.Deadline));
     }
 
     /// <summary>Lets time pass while the clocks of one machine run 8% fast.</summary>
@@ -396,5 +397,5 @@ internal static class WrongTimeScenarios
     });
 
     private static RetryLog ReadLog(this TransactionScript s) =>
-        s.Do(s.A, host => host.Cluster.ReadRetryLogAsync(host.Cluster.Clock.Deadline))!;
+        s.Do(s.A, host => host.Services.RetryLogRounds.ReadAsync(host.Clock.Deadline))!;
 }

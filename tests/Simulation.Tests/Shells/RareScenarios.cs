@@ -80,7 +80,7 @@ internal static class RareScenarios
         var create = s.World.NewPut() with { Condition = Condition.Absent, Options = ChangeOptions.Bulk };
         var result = s.Do(s.A, async host =>
         {
-            var (keys, deadline) = (host.Operations.Keys, host.Cluster.Clock.Deadline);
+            var (keys, deadline) = (host.Operations.Keys, host.Clock.Deadline);
             // This fills the node's caches, so that no change waits for the retry log.
             await keys.ChangeAsync(s.Y, s.World.NewPut(), deadline);
             _ = keys.ChangeAsync(s.X, put, deadline);

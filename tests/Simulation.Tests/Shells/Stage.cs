@@ -64,7 +64,7 @@ internal sealed class Stage
         Until($"{at} is ready", () => this[at].Host!.IsReady);
         var id = World.NewId();
         var change = number is { } value ? Change.Set(id, Attempt.ValueOf(value)) : Change.Delete(id);
-        var result = Ask(at, host => host.Operations.Keys.ChangeAsync(key, change, host.Cluster.Clock.Deadline));
+        var result = Ask(at, host => host.Operations.Keys.ChangeAsync(key, change, host.Clock.Deadline));
         return (result as Outcome.Committed)?.Revision ?? throw new Violation(key, $"a write ends as {result}");
     }
 
@@ -80,7 +80,7 @@ internal sealed class Stage
     public ReadResult Read(char at, Key key)
     {
         Until($"{at} is ready", () => this[at].Host!.IsReady);
-        return Ask(at, host => host.Operations.Keys.GetAsync(key, host.Cluster.Clock.Deadline));
+        return Ask(at, host => host.Operations.Keys.GetAsync(key, host.Clock.Deadline));
     }
 
     /// <returns>Why it has not begun; null if it has.</returns>

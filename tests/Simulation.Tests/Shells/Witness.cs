@@ -40,7 +40,8 @@ internal sealed class Witness(ShellWorld world)
     public void Asked(Change change)
     {
         _requests[change.Id] = _requests.GetValueOrDefault(change.Id) + 1;
-        if (change.TimeToLive.WholeMilliseconds() != 0) _livesUntil.TryAdd(change.Id, world.EarliestClock + change.TimeToLive.WholeMilliseconds());
+        if (change.TimeToLive.WholeMilliseconds() != 0)
+            _livesUntil.TryAdd(change.Id, world.EarliestClock + change.TimeToLive.WholeMilliseconds());
         if (!change.Expiry.IsNone) _absoluteExpiries[change.Id] = change.Expiry.Milliseconds;
         if (change.Kind is ChangeKind.Increment or ChangeKind.Append) _keepingExpiry.Add(change.Id);
     }

@@ -68,7 +68,7 @@ internal static class ColdKeyScenarios
         Expect(true, first() is Reply.Acceptance && second() is Reply.Acceptance, "both accepts are stored");
 
         Func<Reply> Accept(Ballot ballot) => script.Begin(script.C, host => host.Replica.HandleCopyAsync(
-            new Request.Accept(script.X, row.Entry!.Epoch, ballot, row.Entry), host.Cluster.Terms.ConfigurationEpoch));
+            new Request.Accept(script.X, row.Entry!.Epoch, ballot, row.Entry), host.Services.Terms.ConfigurationEpoch));
     }
 
     private static void AllDisksHangOnReads(TransactionScript script)

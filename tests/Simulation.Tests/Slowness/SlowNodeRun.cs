@@ -86,7 +86,7 @@ internal sealed class SlowNodeRun
         }
         load.MaxLatency = null;
         var named = fault.IsNamed ? NodeSet.Of(victims.Select(victim => victim.Id)) : default;
-        foreach (var node in healthy) Expect(named, node.Host!.Cluster.Replicas.Slow, $"the slow nodes at {node.Id}");
+        foreach (var node in healthy) Expect(named, node.Host!.Replicas.Slow, $"the slow nodes at {node.Id}");
 
         end.Cancel();
         SlowFault.End(_world);
@@ -156,7 +156,7 @@ internal sealed class SlowNodeRun
 
         DelayAnswersOf(_script.C, 900);
         _script.Pass(NoticeTime);
-        Expect(NodeSet.Of(_script.C.Id), _script.A.Host!.Cluster.Replicas.Slow, "the slow nodes at A");
+        Expect(NodeSet.Of(_script.C.Id), _script.A.Host!.Replicas.Slow, "the slow nodes at A");
     }
 
     /// <summary>The others have time to spare, but the flood would follow the keys.</summary>

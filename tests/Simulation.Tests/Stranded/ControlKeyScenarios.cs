@@ -103,7 +103,7 @@ internal static class ControlKeyScenarios
         stage.Crash("C");
         stage.Start("B");
         stage.Pass(1000);
-        stage.Until("A reaches B", () => stage['A'].Host!.Cluster.Replicas.ReachesMajority);
+        stage.Until("A reaches B", () => stage['A'].Host!.Replicas.ReachesMajority);
         stage.World.Loses = sent => sent is not
             (PeerRequest.Ping or PeerRequest.Page or PeerRequest.Rows or PeerRequest.Protocol(Request.InstallEpoch));
         stage.World.WithoutPongs = stage['A']; // they would tell B the clear epoch
@@ -365,5 +365,5 @@ internal static class ControlKeyScenarios
         (await EngineOf(host).SetPolicyAsync(Admin, new("", count, null), default)).Value;
 
     private static StoreEngine EngineOf(ReplicaHost host) =>
-        new(host.Store, host.Watches, host.Ids, new(), host.Cluster.StoreTime, host.SystemKeys);
+        new(host.Store, host.Watches, host.Ids, new(), host.StoreTime, host.SystemKeys);
 }

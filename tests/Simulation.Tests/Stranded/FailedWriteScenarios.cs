@@ -81,7 +81,7 @@ internal static class FailedWriteScenarios
     private static void AWriteUnderTheTermOfOneKeyStaysFailed(Stage stage)
     {
         var key = KeysOf(stage, 'B', 1)[0];
-        stage['A'].Host!.Cluster.Terms.Observe(new(HighCounter, default, 0, 0));
+        stage['A'].Host!.Services.Terms.Observe(new(HighCounter, default, 0, 0));
         stage.Write('A', key, 1);
         StrandAndDecide(stage, key);
         stage.Return();
@@ -143,7 +143,7 @@ internal static class FailedWriteScenarios
         var key = StrandAndDecide(stage);
         stage.Start("A");
         stage['A'].Server = null;
-        stage.Until("A has a share term", () => stage['A'].Host!.Cluster.Share is not null);
+        stage.Until("A has a share term", () => stage['A'].Host!.Services.OwnShare.Term is not null);
         ExpectAnIncrementToSkipTheFailedWrite(stage, key);
     }
 
@@ -225,10 +225,10 @@ internal static class FailedWriteScenarios
     private static void WriteJustBeforeTheSeal(Stage stage, Key[] keys)
     {
         // A misses C too. A high share term keeps A's own seal from ending the term in which it writes.
-        var cluster = stage['A'].Host!.Cluster;
-        cluster.Terms.Observe(new(HighCounter, default, 0, 0));
-        cluster.Share = null;
-        stage.Until("A has a high share term", () => cluster.Share?.Request.Ballot.Counter > HighCounter);
+        var a = stage['A'].Host!.Services;
+        a.Terms.Observe(new(HighCounter, default, 0, 0));
+        a.OwnShare.Term = null;
+        stage.Until("A has a high share term", () => a.OwnShare.Term?.Request.Ballot.Counter > HighCounter);
         foreach (var key in keys) stage.Write('A', key, 1);
         stage.World.Loses = IsSeal;
         stage.Split("A", "C");

@@ -78,7 +78,7 @@ internal static class Stranding
         var running = stage.World.Nodes.Where(node => node.Host is not null).ToArray();
         var all = NodeSet.Of(running.Select(node => node.Id));
         stage.Until("the nodes reach each other", () => running.All(
-            node => (all - node.Host!.Cluster.Replicas.Where(link => link.IsVoting)).IsEmpty));
+            node => (all - node.Host!.Replicas.Where(link => link.IsVoting)).IsEmpty));
     }
 
     public static void UntilReconciled(this Stage stage, string names) => stage.Until(
@@ -94,5 +94,5 @@ internal static class Stranding
 
     /// <summary>Proposes a change at this node, whichever node owns the key.</summary>
     public static Task<Outcome> ProposeAsync(this ReplicaHost host, Key key, Change change) =>
-        host.Operations.Keys.ChangeAsync(key, change, host.Cluster.Clock.Deadline);
+        host.Operations.Keys.ChangeAsync(key, change, host.Clock.Deadline);
 }

@@ -80,7 +80,7 @@ public sealed class MemoryStore(TimeProvider clock) : IKeyValueStore
             }
             if (entries.Sum(entry => (long)(entry.Value?.Bytes.Length ?? 0)) > plan.MaxReadBytes)
                 return TransactionRules.TooMuchRead(plan);
-            if (TransactionRules.Earlier(plan, new(plan.Identity), entries) is { } earlier) return earlier;
+            if (EarlierCommits.Earlier(plan, new(plan.Identity), entries) is { } earlier) return earlier;
             var now = new UnixTime(clock.GetUtcNow().ToUnixTimeMilliseconds());
             var decision = await plan.Decide(TransactionRules.States(entries), now);
             var writes = TransactionRules.Writes(plan, new(plan.Identity), entries, decision);

@@ -159,8 +159,8 @@ internal sealed class NodeGroup : IAsyncDisposable
     {
         if (node.Failure is { } failure) throw new IOException($"{node.Id} has failed: {failure.Message}", failure);
         var (host, connected) = (node.Host, NodeSet.Of(Connected.Select(each => each.Id)));
-        var hasMajority = connected.Contains(node.Id) && host.Cluster.Replicas.Quorum.IsMet(connected);
-        foreach (var link in host.Cluster.Replicas.Links.OfType<PeerLink>())
+        var hasMajority = connected.Contains(node.Id) && host.Replicas.Quorum.IsMet(connected);
+        foreach (var link in host.Replicas.Links.OfType<PeerLink>())
         {
             var isExpected = hasMajority && connected.Contains(link.Node);
             if (isExpected && !link.IsVoting) return $"{node.Id} to reach {link.Node}";

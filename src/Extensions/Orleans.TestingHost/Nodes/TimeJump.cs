@@ -32,7 +32,7 @@ internal static class TimeJump
         }
     }
 
-    private static bool HasReached(TestNode node, long unixTime) => node.Host.Cluster.Replicas.Links.OfType<PeerLink>()
+    private static bool HasReached(TestNode node, long unixTime) => node.Host.Replicas.Links.OfType<PeerLink>()
         .Where(link => link.IsConnected).All(link => link.Clock?.Earliest >= unixTime);
 
     /// <summary>
@@ -42,7 +42,7 @@ internal static class TimeJump
     {
         var disk = node.Host.Replica.Store;
         var overdue = ReplicaComparison.KeysOf(disk).Where(key =>
-            key.IsBackedUp() && disk.Read(key)?.Entry is { } entry && node.Host.Cluster.StoreTime.IsDue(entry));
+            key.IsBackedUp() && disk.Read(key)?.Entry is { } entry && node.Host.StoreTime.IsDue(entry));
         return Parallel.ForEachAsync(
             overdue.ToArray(), new ParallelOptions { MaxDegreeOfParallelism = BatchSchedule.Concurrent },
             async (key, stop) => (await node.Host.Store.GetAsync(key, Consistency.Linearizable, stop)).OrThrow());

@@ -1,7 +1,7 @@
 namespace OrleansKv.Replication.Operations.Context;
 
 /// <summary>
-/// The part of the <see cref="ClusterContext.LargeReads"/> memory budget that one get or transaction holds. It is
+/// The part of the memory budget for large reads that one get or transaction holds. It is
 /// charged as values arrive, because their sizes are unknown when the read is admitted.
 /// </summary>
 internal sealed class HeldValues(WaitingOperations budget, int keys) : IDisposable

@@ -7,6 +7,11 @@ public sealed class OperationClock(TimeProvider time, ReplicationTiming timing)
 {
     private readonly long _started = time.GetTimestamp();
 
+    /// <summary>The clocks and timers of this machine.</summary>
+    public TimeProvider Time => time;
+
+    public ReplicationTiming Timing => timing;
+
     public long Now => (long)time.GetElapsedTime(_started).TotalMilliseconds;
 
     /// <summary>The deadline of an operation that starts now.</summary>

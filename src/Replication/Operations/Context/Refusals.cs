@@ -3,11 +3,15 @@ using OrleansKv.Replication.Cluster;
 namespace OrleansKv.Replication.Operations.Context;
 
 /// <summary>The reasons for which this node rejects operations. A reason that does not apply now is null.</summary>
-public sealed class Refusals(NodeId self, INodeState node, ReplicaSet replicas)
+public sealed class Refusals(INodeState node, ReplicaSet replicas)
 {
     internal const string NoAnswer = "No majority of the replicas answered in time.";
 
     internal static readonly Outcome.NotApplied TooLate = new("The request arrived after its deadline.");
+
+    internal static readonly Outcome.NotApplied ClocksUnknown = new(
+        "This node has not compared its clock with a majority of the nodes yet. If this lasts, check the other nodes "
+        + "and their clocks.");
 
     /// <summary>
     /// The refusal of a node that has just resumed. A change that was stuck in the queues of a paused node must not be
@@ -18,16 +22,18 @@ public sealed class Refusals(NodeId self, INodeState node, ReplicaSet replicas)
 
     /// <summary>The refusal of a node that has no vote, and so must not propose; otherwise null.</summary>
     public Outcome.NotApplied? NoVote =>
-        node.HasVote ? null : NotServing ?? new($"{self} is starting, or its disk has no vote: use another node.");
+        node.HasVote ? null : NotServing
+            ?? new($"{replicas.Self} is starting, or its disk has no vote: use another node.");
 
     /// <summary>The refusal of a node that serves nothing, not even from its own replica; otherwise null.</summary>
     public Outcome.NotApplied? NotServing =>
-        node.IsOutside ? new($"{self} was removed from the cluster, or has not been added: use another node.")
-        : node.AwaitsUpgrade ? new($"The upgrade of {self} is not finished: 'kv doctor' says what to do.")
+        node.IsOutside ? new($"{replicas.Self} was removed from the cluster, or has not been added: use another node.")
+        : node.AwaitsUpgrade ? new($"The upgrade of {replicas.Self} is not finished: 'kv doctor' says what to do.")
         : null;
 
     public Outcome.NotApplied NoMajority =>
-        NotServing ?? new($"{self} reaches no majority of the replicas: check the other nodes and the network.");
+        NotServing
+            ?? new($"{replicas.Self} reaches no majority of the replicas: check the other nodes and the network.");
 
     /// <summary>The refusal to store a value because full disks leave no majority for it; otherwise null.</summary>
     public Outcome.InsufficientStorage? NoRoom

@@ -10,20 +10,20 @@ internal static class ReplicaLinkExtensions
 
     /// <summary>Sends a request to one replica, and waits at most one round for its reply.</summary>
     /// <returns>The reply; Unreachable when none arrives within the timeout of a round.</returns>
-    public static async Task<Reply> AskAsync(this IReplicaLink link, Request request, ClusterContext cluster) =>
-        Content(await link.AskAsync(cluster.Replicas.Ask(request), cluster));
+    public static async Task<Reply> AskAsync(this IReplicaLink link, Request request, ReplicaSet replicas) =>
+        Content(await link.AskAsync(replicas.Ask(request), replicas));
 
-    /// <inheritdoc cref="AskAsync(IReplicaLink, Request, ClusterContext)"/>
-    public static Task<PeerReply> AskAsync(this IReplicaLink link, PeerRequest request, ClusterContext cluster) =>
-        WithinRoundAsync(cluster, reply => link.Send(request, reply));
+    /// <inheritdoc cref="AskAsync(IReplicaLink, Request, ReplicaSet)"/>
+    public static Task<PeerReply> AskAsync(this IReplicaLink link, PeerRequest request, ReplicaSet replicas) =>
+        WithinRoundAsync(replicas, reply => link.Send(request, reply));
 
     /// <summary>Turns a call with a callback into a task that times out after one round.</summary>
     /// <param name="send">Takes the function that receives the reply.</param>
-    public static async Task<PeerReply> WithinRoundAsync(ClusterContext cluster, Action<Action<PeerReply>> send)
+    public static async Task<PeerReply> WithinRoundAsync(ReplicaSet replicas, Action<Action<PeerReply>> send)
     {
         var done = new TaskCompletionSource<PeerReply>(TaskCreationOptions.RunContinuationsAsynchronously);
-        using var limit = cluster.Time.CreateTimer(
-            _ => done.TrySetResult(TooLate), null, TimeSpan.FromMilliseconds(cluster.Timing.Round),
+        using var limit = replicas.Clock.Time.CreateTimer(
+            _ => done.TrySetResult(TooLate), null, TimeSpan.FromMilliseconds(replicas.Clock.Timing.Round),
             Timeout.InfiniteTimeSpan);
         send(reply => done.TrySetResult(reply));
         return await done.Task;

@@ -18,6 +18,9 @@ public sealed class ReplicaSet(IReplicaLinks listed, ITermSource terms, INodeSta
     private volatile VoterLinks? _voters;
     private volatile SlowVerdict _verdict = SlowVerdict.None;
 
+    /// <summary>This node.</summary>
+    public NodeId Self { get; } = listed.WithOwn[0].Node;
+
     /// <summary>The current configuration's quorum. A round must read it only once, since it may change.</summary>
     public Quorum Quorum => terms.Quorum;
 
@@ -30,11 +33,15 @@ public sealed class ReplicaSet(IReplicaLinks listed, ITermSource terms, INodeSta
     public bool ReachesMajority => Quorum.IsMet(Where(link => link.IsReachable));
 
     /// <summary>Whether no majority is reachable, and waiting a moment would not help.</summary>
-    public bool LacksMajority => !ReachesMajority && !node.IsSwitching;
+    public bool LacksMajority => !ReachesMajority && !IsSwitching;
 
     public ImmutableArray<IVoterClock> Clocks => VotersOf(Quorum).Clocks;
 
-    internal IReplicaLinks Listed => listed;
+    /// <summary>The source of terms for proposals to these replicas, which counts by the same quorum.</summary>
+    internal ITermSource Terms => terms;
+
+    /// <summary>The clock by which a round times out.</summary>
+    internal OperationClock Clock => clock;
 
     /// <summary>The latest verdict of the <c>SlowNodeDetector</c>.</summary>
     internal SlowVerdict Verdict
@@ -62,6 +69,21 @@ public sealed class ReplicaSet(IReplicaLinks listed, ITermSource terms, INodeSta
             return Quorum.IsMet(current - peers) ? peers : default;
         }
     }
+
+    private bool IsSwitching => terms is not FixedQuorum && node.IsSwitching;
+
+    /// <summary>
+    /// The same replicas, counted by a quorum that does not follow a change of the voters. Requests then fail once the
+    /// replicas have left the configuration of that quorum (rule R45).
+    /// </summary>
+    internal ReplicaSet CountedBy(Quorum quorum) => new(listed, new FixedQuorum(terms, quorum), node, clock);
+
+    /// <summary>The same replicas, of which only the voters from before a change count (rules R72 and R74).</summary>
+    internal ReplicaSet OldVotersOf(Quorum quorum) => CountedBy(quorum with { New = quorum.Old });
+
+    /// <summary>The same replicas, reached through wrapped links.</summary>
+    internal ReplicaSet Through(Func<IReplicaLink, IReplicaLink> wrap) =>
+        new(new FixedLinks([.. Links.Select(wrap)]), terms, node, clock);
 
     internal bool Avoids(IReplicaLink link) => Slow.Contains(link.Node) && Avoided.Contains(link.Node);
 
@@ -101,7 +123,7 @@ public sealed class ReplicaSet(IReplicaLinks listed, ITermSource terms, INodeSta
     /// </summary>
     internal async Task<bool> AwaitMajorityAsync(Deadline deadline)
     {
-        for (var waited = 0; waited < MajorityTimeout || node.IsSwitching; waited += MajorityPause)
+        for (var waited = 0; waited < MajorityTimeout || IsSwitching; waited += MajorityPause)
         {
             if (clock.IsPast(deadline)) break;
             await clock.PauseAsync(MajorityPause, CancellationToken.None);
@@ -120,5 +142,16 @@ public sealed class ReplicaSet(IReplicaLinks listed, ITermSource terms, INodeSta
     {
         var links = listed.WithOwn;
         return _voters is { } known && known.IsFor(quorum, links) ? known : _voters = new(quorum, links);
+    }
+
+    private sealed class FixedQuorum(ITermSource terms, Quorum quorum) : ITermSource
+    {
+        public long Epoch => terms.Epoch;
+
+        public Quorum Quorum => quorum;
+
+        public Ballot NewTerm() => terms.NewTerm();
+
+        public void Observe(Ballot ballot) => terms.Observe(ballot);
     }
 }

@@ -1,4 +1,5 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Proposing;
 
@@ -9,7 +10,9 @@ namespace OrleansKv.Replication.Operations.Histories;
 /// Otherwise a more generous policy would make them visible again (rule R145).
 /// </summary>
 /// <remarks>A log of earlier policies would make the change quicker, but needs a new stored format.</remarks>
-internal sealed class HiddenRevisions(ClusterContext cluster, KeyOperations operations, IHistoryStore histories)
+internal sealed class HiddenRevisions(
+    OperationClock clock, StoreTime storeTime, PolicyReader policyReader, KeyOperations operations,
+    IHistoryStore histories)
 {
     /// <summary>Keys that are trimmed together. A page also ends early when it is large.</summary>
     private const int Parallel = 256;
@@ -42,10 +45,10 @@ internal sealed class HiddenRevisions(ClusterContext cluster, KeyOperations oper
         foreach (var chunk in page.Keys.Where(listed => listed.History.HasHiddenPast).Chunk(Parallel))
         {
             // Reread the policies: another edit may have finished meanwhile, and what it keeps must not be trimmed.
-            if (await cluster.GetPoliciesAsync(cluster.Clock.Deadline) is not { } policies) return false;
-            var now = cluster.StoreTime.Median.Earliest;
+            if (await policyReader.GetAsync(clock.Deadline) is not { } policies) return false;
+            var now = storeTime.Median.Earliest;
             var ends = await Task.WhenAll(chunk.Select(listed => operations.TryStepAsync(
-                listed.Key, new HistoryTrim(policies.RuleOf(listed.Key), now), cluster.Clock.Deadline)));
+                listed.Key, new HistoryTrim(policies.RuleOf(listed.Key), now), clock.Deadline)));
             if (!ends.All(end => end.Result is Outcome.Committed)) return false;
         }
         return true;

@@ -1,4 +1,5 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Listing;
 using OrleansKv.Replication.Operations.Maintenance;
@@ -11,8 +12,10 @@ namespace OrleansKv.Replication.Operations.Histories;
 
 /// <summary>Reads, lists and purges histories. Only chosen entries are read (rule R133).</summary>
 internal sealed class KeyHistories(
-    ClusterContext cluster, KeyOperations operations, OwnerClient ownerClient, KeyReads reads, QuorumScan scan,
-    Clearing clearing)
+    ReplicaSet replicas, OperationClock clock, StoreTime storeTime, LockResolver locks, PolicyCopy policyCopy,
+    PolicyReader policyReader, RetryLogRounds logRounds, KeyOperations operations, OwnerClient ownerClient,
+    KeyReads reads, QuorumScan scan, Clearing clearing,
+    Func<IHistoryStore, Func<long, Task<Outcome?>>?, PolicyEdits> newEdit)
     : IHistoryStore
 {
     /// <summary>The most keys of a page that are read concurrently; each may have 1 MiB.</summary>
@@ -22,17 +25,17 @@ internal sealed class KeyHistories(
 
     public async Task<KeyHistory?> ReadAsync(Key key, CancellationToken cancellationToken)
     {
-        var deadline = cluster.Clock.Deadline;
-        if (await cluster.GetPoliciesAsync(deadline) is not { } policies) return null;
+        var deadline = clock.Deadline;
+        if (await policyReader.GetAsync(deadline) is not { } policies) return null;
         var read = await VisibleAsync(key, deadline).WaitAsync(cancellationToken);
         return read is null ? null : HistoryOf(key, read.Entry, policies, isListed: false);
     }
 
     public async Task<HistoryPage?> ListAsync(ListQuery query, CancellationToken cancellationToken)
     {
-        var deadline = cluster.Clock.Deadline;
-        if (await cluster.GetPoliciesAsync(deadline) is not { } policies) return null;
-        for (var rest = KeySelection.Of(query); !cluster.Clock.IsPast(deadline);)
+        var deadline = clock.Deadline;
+        if (await policyReader.GetAsync(deadline) is not { } policies) return null;
+        for (var rest = KeySelection.Of(query); !clock.IsPast(deadline);)
         {
             var scanning = scan.NextPresentAsync(rest, query.Limit, PeerRequest.Page.MaxBytes);
             if (await scanning.WaitAsync(cancellationToken) is not { } candidates) break;
@@ -49,7 +52,7 @@ internal sealed class KeyHistories(
     /// </summary>
     public async Task<bool?> PurgeAsync(Key key, CancellationToken cancellationToken)
     {
-        var deadline = cluster.Clock.Deadline;
+        var deadline = clock.Deadline;
         if (await VisibleAsync(key, deadline).WaitAsync(cancellationToken) is not { } read) return null;
         if (read.Entry is not { HasPast: true }) return false;
         var purging = ownerClient.StepAsync(key, new LockStep.Purge(), deadline);
@@ -57,9 +60,9 @@ internal sealed class KeyHistories(
     }
 
     public Task<IReadOnlyList<NodeId>> FindStaleReplicasAsync(IReadOnlyList<Key> keys) =>
-        StaleReplicas.FindAsync(cluster, keys);
+        StaleReplicas.FindAsync(replicas, clock, keys);
 
-    public bool MayCover(Key key) => cluster.Policies.Current is not { } table || table.RuleOf(key).Keeps;
+    public bool MayCover(Key key) => policyCopy.Current is not { } table || table.RuleOf(key).Keeps;
 
     /// <summary>
     /// Reads the history policies. A clear deletes the histories of ordinary keys, so their policies are reported as in
@@ -67,13 +70,13 @@ internal sealed class KeyHistories(
     /// </summary>
     public async Task<PolicyTable?> ReadPoliciesAsync(CancellationToken cancellationToken)
     {
-        var deadline = cluster.Clock.Deadline;
-        var table = await cluster.ReadPoliciesAsync(deadline).WaitAsync(cancellationToken);
+        var deadline = clock.Deadline;
+        var table = await policyReader.ReadAsync(deadline).WaitAsync(cancellationToken);
         if (table is not { Policies.Count: > 0 }) return table;
         var current = await clearing.ReadEpochAsync(deadline);
         if (current is not Outcome.Committed { Revision: var epoch }) return null;
         if (epoch == ReplicaState.Initial.Epoch) return table;
-        var log = await cluster.GetRetryLogAsync([], [Entry.Unwritten(epoch, 0)], deadline);
+        var log = await logRounds.GetAsync([], [Entry.Unwritten(epoch, 0)], deadline);
         if (log is null) return null;
         var cleared = DateTimeOffset.FromUnixTimeMilliseconds(log.Version.ClearedBy.Milliseconds);
         return PolicyTable.Of(table.Policies.Select(policy =>
@@ -83,7 +86,7 @@ internal sealed class KeyHistories(
     public Task<Outcome> EditPoliciesAsync(
         Func<PolicyTable, PolicyTable?> edit, CancellationToken cancellationToken,
         Func<long, Task<Outcome?>>? claim = null) =>
-        new PolicyEdits(cluster, operations, new(cluster, operations, this), claim).RunAsync(edit, cancellationToken)
+        newEdit(this, claim).RunAsync(edit, cancellationToken)
             .WaitAsync(cancellationToken);
 
     /// <summary>
@@ -94,7 +97,7 @@ internal sealed class KeyHistories(
     {
         var found = new List<ListedHistory>();
         var bytes = 0L;
-        var enough = new Deadline(cluster.Clock.Now + (cluster.Timing.Operation / 2));
+        var enough = new Deadline(clock.Now + (clock.Timing.Operation / 2));
         foreach (var chunk in candidates.Keys.Chunk(Parallel))
         {
             var entries = await Task.WhenAll(chunk.Select(EntryOfAsync));
@@ -106,14 +109,14 @@ internal sealed class KeyHistories(
                 bytes += read.Entry.Bytes;
                 if (found.Count == limit || bytes >= Limits.PageBytes) return new(found, candidate.Key.Text);
             }
-            if (cluster.Clock.IsPast(enough)) return new(found, chunk[^1].Key.Text);
+            if (clock.IsPast(enough)) return new(found, chunk[^1].Key.Text);
         }
         return new(found, candidates.Rest is null ? null : candidates.Last);
     }
 
     private Task<ProvenEntry?> EntryOfAsync(Candidate candidate) => candidate.Chosen is { } chosen
         ? Task.FromResult<ProvenEntry?>(new(chosen))
-        : VisibleAsync(candidate.Key, cluster.Clock.Deadline);
+        : VisibleAsync(candidate.Key, clock.Deadline);
 
     /// <summary>
     /// Reads a key's entry as a get would: a transaction lock is resolved, and an expired value is deleted first.
@@ -121,12 +124,12 @@ internal sealed class KeyHistories(
     /// <returns>Null if no majority answered in time.</returns>
     private async Task<ProvenEntry?> VisibleAsync(Key key, Deadline deadline)
     {
-        while (!cluster.Clock.IsPast(deadline))
+        while (!clock.IsPast(deadline))
         {
             var read = await ChosenAsync();
             if (read?.Entry is { Lock: not null } locked)
-                read = await LockResolver.VisibleAsync(cluster, key, locked, deadline, ChosenAsync);
-            if (read?.Entry is not { } entry || !cluster.StoreTime.IsDue(entry)) return read;
+                read = await locks.VisibleAsync(key, locked, deadline, ChosenAsync);
+            if (read?.Entry is not { } entry || !storeTime.IsDue(entry)) return read;
             if (await operations.ResultOrExpireAsync(key, entry, deadline) is ReadResult.Unavailable) break;
         }
         return null;
@@ -140,7 +143,7 @@ internal sealed class KeyHistories(
     private KeyHistory HistoryOf(Key key, Entry? entry, PolicyTable policies, bool isListed)
     {
         var policy = policies.RuleOf(key);
-        var now = cluster.StoreTime.Median.Earliest;
+        var now = storeTime.Median.Earliest;
         if (entry is null || HistoryRules.Visible(entry, policy, now) is not { } history) return Unknown;
         var revisions = history.Past.From(_ => true).Wanted;
         revisions.Add(new(history.Current, entry.Value, entry.ExpiresAt));

@@ -1,4 +1,5 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Proposing;
 
@@ -7,7 +8,9 @@ namespace OrleansKv.Replication.Operations.Histories;
 /// <summary>Changes the history policies, and waits until no node can use older ones (rule R132).</summary>
 /// <param name="claim">Decides whether this attempt of a command may replace a version (rule R183).</param>
 internal sealed class PolicyEdits(
-    ClusterContext cluster, KeyOperations operations, HiddenRevisions hidden, Func<long, Task<Outcome?>>? claim)
+    ReplicaSet replicas, ITermSource terms, OperationClock clock, ClockWait clockWait, PauseDetector pauses,
+    Refusals refusals, OperationIdAllocator ids, PolicyCopy policyCopy, PolicyReader policyReader,
+    KeyOperations operations, HiddenRevisions hidden, Func<long, Task<Outcome?>>? claim)
 {
     /// <summary>How often the peers' policy versions are polled, in milliseconds.</summary>
     private const int Pause = 20;
@@ -27,15 +30,15 @@ internal sealed class PolicyEdits(
     /// <param name="abandoned">Signals that the client has left. The edit continues unless overtaken.</param>
     public async Task<Outcome> RunAsync(Func<PolicyTable, PolicyTable?> edit, CancellationToken abandoned)
     {
-        if (cluster.Refusals.NoVote is { } noVote) return noVote;
-        if (cluster.Pauses.HasResumed) return Refusals.Resumed;
-        var configuration = cluster.Terms.ConfigurationEpoch;
+        if (refusals.NoVote is { } noVote) return noVote;
+        if (pauses.HasResumed) return Refusals.Resumed;
+        var configuration = terms.ConfigurationEpoch;
         var result = await WriteAsync(edit, abandoned);
         if (result is not Outcome.Committed { Revision: > 0 and var version }) return result;
 
         // Until every node has the edit or its lease has run out, a write could still follow the old policy (R132).
-        while (cluster.Policies.KnownFor < LongestLease && !IsUsedByAll(version, configuration))
-            await cluster.Clock.PauseAsync(Pause, CancellationToken.None);
+        while (policyCopy.KnownFor < LongestLease && !IsUsedByAll(version, configuration))
+            await clock.PauseAsync(Pause, CancellationToken.None);
         return result;
     }
 
@@ -44,13 +47,13 @@ internal sealed class PolicyEdits(
     private async Task<Outcome> WriteAsync(Func<PolicyTable, PolicyTable?> edit, CancellationToken abandoned)
     {
         Outcome? doubt = null;
-        var deadline = cluster.Clock.Deadline;
+        var deadline = clock.Deadline;
         var firstDeadline = deadline;
         long? claimed = null;
         var trimmed = 0L; // the last version whose hidden revisions were trimmed; version 0 has none
-        while (!cluster.Clock.IsPast(deadline) && await cluster.ReadPoliciesAsync(deadline) is { } table)
+        while (!clock.IsPast(deadline) && await policyReader.ReadAsync(deadline) is { } table)
         {
-            if (await cluster.WaitForClocksAsync(deadline) is not { } now) break;
+            if (await clockWait.UntilKnownAsync(deadline) is not { } now) break;
             if (edit(table) is not { } edited) return doubt ?? TooMany;
             var bytes = WithoutFutureTimes(edited, now).ToBytes();
 
@@ -68,7 +71,7 @@ internal sealed class PolicyEdits(
             }
 
             // The edit that came first may be this client's own correction, after it had given up on this one.
-            var mayBeAbandoned = abandoned.IsCancellationRequested || cluster.Clock.IsPast(firstDeadline);
+            var mayBeAbandoned = abandoned.IsCancellationRequested || clock.IsPast(firstDeadline);
             if (!changesNothing && table.Version != trimmed && mayBeAbandoned) return doubt ?? Overtaken;
 
             // Trim first: a wider policy would bring back revisions that readers have seen disappear (rule R145).
@@ -76,9 +79,9 @@ internal sealed class PolicyEdits(
             {
                 foreach (var prefix in prefixes)
                     if (!await hidden.TrimAsync(prefix))
-                        return doubt ?? cluster.Refusals.Unanswered;
+                        return doubt ?? refusals.Unanswered;
                 trimmed = table.Version;
-                deadline = cluster.Clock.Deadline;
+                deadline = clock.Deadline;
                 continue;
             }
             if (!changesNothing && claim is not null)
@@ -89,18 +92,18 @@ internal sealed class PolicyEdits(
                 if (await claim(table.Version) is { } denied) return doubt ?? denied;
             }
             var unchanged = table.Version == 0 ? Condition.Absent : Condition.At(table.Version);
-            var change = Change.Set(cluster.Ids.Next(), new(bytes, Value.Binary), unchanged);
-            var sentAt = cluster.Time.GetTimestamp();
+            var change = Change.Set(ids.Next(), new(bytes, Value.Binary), unchanged);
+            var sentAt = clock.Time.GetTimestamp();
             var result = await operations.ChangeAsync(PolicyTable.Key, change, deadline);
             if (result is Outcome.Committed committed)
             {
-                cluster.Policies.Keep(PolicyTable.Read(bytes, committed.Revision), sentAt);
+                policyCopy.Keep(PolicyTable.Read(bytes, committed.Revision), sentAt);
                 return result;
             }
             if (result is Outcome.Unknown) doubt = result;
             else if (result is not Outcome.ConditionFailed) return doubt ?? result;
         }
-        return doubt ?? cluster.Refusals.Unanswered;
+        return doubt ?? refusals.Unanswered;
     }
 
     /// <summary>Replaces start times that a wrong clock has put in the future by the present.</summary>
@@ -115,6 +118,6 @@ internal sealed class PolicyEdits(
     /// because a node that has left may still hold a lease.
     /// </summary>
     private bool IsUsedByAll(long version, long configuration) =>
-        cluster.Replicas.Quorum is var quorum && quorum.ConfigurationEpoch == configuration
-        && cluster.Replicas.LinksOf(quorum).Skip(1).All(link => link.Policies?.Used >= version);
+        replicas.Quorum is var quorum && quorum.ConfigurationEpoch == configuration
+        && replicas.LinksOf(quorum).Skip(1).All(link => link.Policies?.Used >= version);
 }

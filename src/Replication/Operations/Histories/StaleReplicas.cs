@@ -17,10 +17,11 @@ internal static class StaleReplicas
     private const int PausesIfFull = 3;
 
     /// <returns>The voters that do not answer, or whose entry for any key is older than a majority's.</returns>
-    public static async Task<IReadOnlyList<NodeId>> FindAsync(ClusterContext cluster, IReadOnlyList<Key> keys)
+    public static async Task<IReadOnlyList<NodeId>> FindAsync(
+        ReplicaSet replicas, OperationClock clock, IReadOnlyList<Key> keys)
     {
-        var quorum = cluster.Replicas.Quorum;
-        var links = cluster.Replicas.LinksOf(quorum);
+        var quorum = replicas.Quorum;
+        var links = replicas.LinksOf(quorum);
         var request = new PeerRequest.Ballots(keys) { ConfigurationEpoch = quorum.ConfigurationEpoch };
         var first = await Task.WhenAll(links.Select(AskAsync));
         var wanted = keys.Select((_, index) => HighestOfMajority(index)).ToArray();
@@ -28,7 +29,7 @@ internal static class StaleReplicas
         return (quorum.Members - NodesWhere(link => reached[link])).ToArray();
 
         async Task<IReadOnlyList<HeldBallot>?> AskAsync(IReplicaLink link) =>
-            await link.AskAsync(request, cluster) is PeerReply.Ballots { Held: var held } && held.Count == keys.Count
+            await link.AskAsync(request, replicas) is PeerReply.Ballots { Held: var held } && held.Count == keys.Count
                 ? held
                 : null;
 
@@ -47,7 +48,7 @@ internal static class StaleReplicas
             foreach (var pause in link.HasRoom ? Pauses : Pauses[..PausesIfFull])
             {
                 if (held is null || IsCurrent(held)) break;
-                await cluster.Clock.PauseAsync(pause, CancellationToken.None);
+                await clock.PauseAsync(pause, CancellationToken.None);
                 held = await AskAsync(link);
             }
             return held is not null && IsCurrent(held);

@@ -1,3 +1,4 @@
+using OrleansKv.Consensus;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Peers;
@@ -10,7 +11,9 @@ namespace OrleansKv.Replication.Operations.Listing;
 /// do not prove a chosen entry (rule R88) are then read one by one.
 /// </summary>
 /// <param name="read">Reads one key linearizably.</param>
-public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>> read)
+internal sealed class KeyLister(
+    ReplicaSet replicas, ITermSource terms, OperationClock clock, QuorumPage quorumPages,
+    Func<Key, Task<ReadResult>> read)
 {
     /// <summary>Concurrent reads for one page while its values are small.</summary>
     private const int Parallel = 32;
@@ -34,12 +37,12 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
 
     private static readonly ListResult NoMajority = new([], null, "No majority of the replicas answered in time.");
 
-    internal QuorumScan Scan { get; } = new(cluster);
+    internal QuorumScan Scan { get; } = new(replicas, terms, clock, quorumPages);
 
     /// <summary>Finds the keys of a range that have expired at this node's replica, but are not deleted yet.</summary>
     internal Func<KeySpan, IEnumerable<Key>> FindOverdue { get; set; } = _ => [];
 
-    internal SharedPages Pages => field ??= new(cluster.Time, Scan.NextPresentAsync);
+    internal SharedPages Pages => field ??= new(clock.Time, Scan.NextPresentAsync);
 
     /// <summary>
     /// Lists or counts one page of keys. A page ends early after half the operation timeout, even if it is empty, or
@@ -47,22 +50,22 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
     /// </summary>
     public async ValueTask<ListResult> RunAsync(ListQuery query, CancellationToken cancellation)
     {
-        var page = new Page(query, enough: cluster.Clock.Now + (cluster.Timing.Operation / 2));
+        var page = new Page(query, enough: clock.Now + (clock.Timing.Operation / 2));
         var rest = KeySelection.Of(query);
         var values = page.IsCount ? Limits.PageKeys : query.Limit;
         var rescans = 0;
-        var deadline = cluster.Clock.Deadline;
+        var deadline = clock.Deadline;
         if (page.IsCount) await ExpireAsync(rest, page.Enough, cancellation);
-        for (; !cluster.Clock.IsPast(deadline); values = Math.Min(Growth * values, Limits.PageKeys))
+        for (; !clock.IsPast(deadline); values = Math.Min(Growth * values, Limits.PageKeys))
         {
             if (await NextAsync(page, rest, values).WaitAsync(cancellation) is not { } candidates) break;
             if (await FillAsync(page, candidates, cancellation) is { } ended) return ended;
             // Other workers took all the keys found. Scan again, because new keys may have been queued meanwhile.
             if (page.LacksNext && candidates.Keys.Any(key => key.IsHeld) && ++rescans <= MaxRescans) continue;
             if (candidates.Rest is not { } more) return page.Result(null);
-            if (page.TakeCensusTurn() && await QuorumPage.TryCountAllAsync(cluster, KeySelection.Of(query)) is { } all)
+            if (page.TakeCensusTurn() && await quorumPages.TryCountAllAsync(KeySelection.Of(query)) is { } all)
                 return new([], null) { Count = all };
-            if (candidates.Last is { } last && cluster.Clock.Now >= page.Enough) return page.Result(last);
+            if (candidates.Last is { } last && clock.Now >= page.Enough) return page.Result(last);
             rest = more;
         }
         return NoMajority;
@@ -76,7 +79,7 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
     {
         foreach (var overdue in FindOverdue(keys.Span).Where(key => keys.ShowsSystem || !key.IsSystem).Chunk(Parallel))
         {
-            if (cluster.Clock.Now >= until) return;
+            if (clock.Now >= until) return;
             await Task.WhenAll(overdue.Select(read)).WaitAsync(cancellation);
         }
     }
@@ -114,7 +117,7 @@ public sealed class KeyLister(ClusterContext cluster, Func<Key, Task<ReadResult>
                 return new([], null, lost.Reason);
             if (page.Add(candidates.AsSpan(first..next), results) is { } last) return page.Result(last);
             if (found.Counted > 0) continue; // they lie between the candidates, so no cursor can part them
-            if (cluster.Clock.Now >= page.Enough || page.IsLarge) return page.Result(candidates[next - 1].Key.Text);
+            if (clock.Now >= page.Enough || page.IsLarge) return page.Result(candidates[next - 1].Key.Text);
         }
         return null;
     }

@@ -11,7 +11,8 @@ namespace OrleansKv.Replication.Operations.Listing;
 /// </summary>
 /// <param name="read">Reads one key linearizably.</param>
 internal sealed class NextKeys(
-    ClusterContext cluster, Replica replica, KeyLister lister, Func<Key, Task<ReadResult>> read)
+    ReplicaSet replicas, OperationClock clock, QuorumPage quorumPages, Action<string, Exception> report,
+    Replica replica, KeyLister lister, Func<Key, Task<ReadResult>> read)
 {
     /// <summary>Milliseconds after which a key that its worker has not deleted is handed out again.</summary>
     private const int Lease = 1000;
@@ -66,12 +67,12 @@ internal sealed class NextKeys(
 
     private async Task<Key?> AskAsync(KeySelection keys)
     {
-        var nodes = cluster.Replicas.Links
-            .Where(link => link is { IsVoting: true, IsFilling: false } && !cluster.Replicas.Unfit.Contains(link.Node))
+        var nodes = replicas.Links
+            .Where(link => link is { IsVoting: true, IsFilling: false } && !replicas.Unfit.Contains(link.Node))
             .ToArray();
         var chosen = Rendezvous.Owner(keys.Span.From, [.. nodes.Select(link => link.Node)]);
-        if (chosen is null || chosen == cluster.Self) return await OfferAsync(keys);
-        var reply = await nodes.First(link => link.Node == chosen).AskAsync(new PeerRequest.Next(keys), cluster);
+        if (chosen is null || chosen == replicas.Self) return await OfferAsync(keys);
+        var reply = await nodes.First(link => link.Node == chosen).AskAsync(new PeerRequest.Next(keys), replicas);
         return reply is PeerReply.Next next ? next.Key : await OfferAsync(keys);
     }
 
@@ -93,7 +94,7 @@ internal sealed class NextKeys(
                     foreach (var candidate in page?.Keys ?? [])
                     {
                         if (callers.Count == 0 || !candidate.IsHeld) continue;
-                        if (!await replica.Rows.EnsureInMemoryAsync(candidate.Key, cluster.Clock)) break;
+                        if (!await replica.Rows.EnsureInMemoryAsync(candidate.Key, clock)) break;
                         if (TryOffer(keys.Span.From, candidate.Key)) callers.Dequeue().SetResult(candidate.Key);
                     }
                     rest = page?.Rest;
@@ -102,7 +103,7 @@ internal sealed class NextKeys(
             catch (Exception e)
             {
                 // These callers fall back on a listing. The loop must continue, since later ones wait for it.
-                cluster.ReportFailure("handing out the keys of a queue", e);
+                report("handing out the keys of a queue", e);
             }
             finally
             {
@@ -117,7 +118,7 @@ internal sealed class NextKeys(
     /// </summary>
     private async Task<CandidatePage?> ScanAsync(KeySelection keys, int values) =>
         replica.Runs.HasHistoriesIn(keys.Span)
-        && await QuorumPage.TryReadAsync(cluster, keys, values, PeerRequest.Page.MaxBytesOfValues) is { } page
+        && await quorumPages.TryReadAsync(keys, values, PeerRequest.Page.MaxBytesOfValues) is { } page
             ? page
             : await lister.Scan.NextAsync(keys, values);
 
@@ -125,7 +126,7 @@ internal sealed class NextKeys(
     {
         lock (_gate)
         {
-            for (var now = cluster.Clock.Now; _ending.TryPeek(out var old) && old.Until <= now; _ending.Dequeue())
+            for (var now = clock.Now; _ending.TryPeek(out var old) && old.Until <= now; _ending.Dequeue())
                 if (_offers.GetValueOrDefault(old.Key).Until == old.Until)
                     _offers.Remove(old.Key);
             _waiting.Remove(keys, out var callers);
@@ -145,7 +146,7 @@ internal sealed class NextKeys(
         lock (_gate)
         {
             if (_offers.TryGetValue((from, key), out var offer) && !revision.IsAbove(offer.Revision)) return false;
-            offer = _offers[(from, key)] = new(revision, cluster.Clock.Now + Lease);
+            offer = _offers[(from, key)] = new(revision, clock.Now + Lease);
             _ending.Enqueue(((from, key), offer.Until));
             return true;
         }

@@ -1,4 +1,5 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Reads;
 using OrleansKv.Replication.Peers;
@@ -9,7 +10,7 @@ namespace OrleansKv.Replication.Operations.Listing;
 /// Proves a page of a listing or a count with one round trip to the smallest majority (rule R88). If one of its
 /// replicas lags, the other voters are asked too, and any majority that agrees is proof.
 /// </summary>
-internal static class QuorumPage
+internal sealed class QuorumPage(ReplicaSet replicas, OperationClock clock, StoreTime storeTime)
 {
     /// <summary>The number of keys that can be read one by one in less time than another page takes.</summary>
     internal const int FewKeys = 32;
@@ -26,13 +27,13 @@ internal static class QuorumPage
     /// <param name="values">Each replica stops after this many rows with a value.</param>
     /// <param name="bytes">Each replica also stops once its page has this size.</param>
     /// <returns>Null if no majority answered in the same clear epoch; the caller then scans only keys.</returns>
-    public static async Task<CandidatePage?> TryReadAsync(
-        ClusterContext cluster, KeySelection keys, int values, int bytes)
+    public async Task<CandidatePage?> TryReadAsync(
+        KeySelection keys, int values, int bytes)
     {
         var ask = new PeerRequest.Page(keys, values, bytes);
-        var patience = cluster.Timing.Hedge + (values / RowsPerMillisecond);
+        var patience = clock.Timing.Hedge + (values / RowsPerMillisecond);
         using var round =
-            new NearestMajority<PeerReply.Page>(cluster, ask, ask with { WithEntries = true }, patience);
+            new NearestMajority<PeerReply.Page>(replicas, ask, ask with { WithEntries = true }, patience);
         if (await round.AskAsync() is not { } nearest || Merge(nearest) is not { } page) return null;
         return page.Keys.Count(key => key.Chosen is null) <= FewKeys ? page : Merge(await round.AskAllAsync()) ?? page;
 
@@ -46,7 +47,7 @@ internal static class QuorumPage
             while (merge.MoveNext())
             {
                 last = merge.Key.Text;
-                if (Judge(merge, nodes, round.Quorum, cluster) is { } candidate) found.Add(candidate);
+                if (Judge(merge, nodes, round.Quorum) is { } candidate) found.Add(candidate);
             }
             return new([.. found], merge.Rest) { Last = last };
         }
@@ -55,12 +56,12 @@ internal static class QuorumPage
     /// <summary>Counts the keys with a value if a majority agrees on them; other rows become candidates.</summary>
     /// <param name="values">The most keys to count. If the replicas differ, smaller ranges are tried.</param>
     /// <returns>Null if the replicas differ within the next page or did not answer; the caller then scans.</returns>
-    public static async Task<CandidatePage?> TryCountAsync(ClusterContext cluster, KeySelection keys, int values)
+    public async Task<CandidatePage?> TryCountAsync(KeySelection keys, int values)
     {
         for (; values >= Limits.PageKeys; values /= 4)
         {
             var ask = new PeerRequest.Count(keys, values);
-            using var round = new NearestMajority<PeerReply.Count>(cluster, ask, ask, cluster.Timing.Round / 4);
+            using var round = new NearestMajority<PeerReply.Count>(replicas, ask, ask, clock.Timing.Round / 4);
             if (await round.AskAsync() is not { } nearest) return null;
             if ((Agreeing(nearest, round.Quorum) ?? Agreeing(await round.AskAllAsync(), round.Quorum)) is { } same)
                 return Counted(same, keys);
@@ -70,13 +71,13 @@ internal static class QuorumPage
 
     /// <summary>Counts a range that holds nearly all ordinary keys, without reading them (rule R129).</summary>
     /// <returns>Null if no majority has equal totals and no locked key: count page by page.</returns>
-    public static async Task<long?> TryCountAllAsync(ClusterContext cluster, KeySelection keys)
+    public async Task<long?> TryCountAllAsync(KeySelection keys)
     {
         if (keys.ShowsSystem) return null;
         var ask = new PeerRequest.Census(keys);
         for (var tries = 0; tries < CensusTries; tries++)
         {
-            using var round = new NearestMajority<PeerReply.Census>(cluster, ask, ask, cluster.Timing.Round / 4);
+            using var round = new NearestMajority<PeerReply.Census>(replicas, ask, ask, clock.Timing.Round / 4);
             if (await round.AskAsync() is not [(_, { Of: not null }), ..] nearest) return null;
             if ((Agreed(nearest, round.Quorum) ?? Agreed(await round.AskAllAsync(), round.Quorum)) is { } count)
                 return count;
@@ -111,7 +112,7 @@ internal static class QuorumPage
     /// <summary>Decides what the replicas' rows prove about the current key of the merge.</summary>
     /// <param name="nodes">The nodes that the rows came from.</param>
     /// <returns>Null if the key is proven absent.</returns>
-    private static Candidate? Judge(PageMerge merge, NodeId[] nodes, Quorum quorum, ClusterContext cluster)
+    private Candidate? Judge(PageMerge merge, NodeId[] nodes, Quorum quorum)
     {
         var rows = merge.Rows;
         var isHeld = false;
@@ -129,7 +130,7 @@ internal static class QuorumPage
             if (row.Entry is not { } entry) return null;
 
             // A lock may hide a committed write, and an expired value must be deleted first. A get handles both.
-            var chosen = entry.Lock is null && !cluster.StoreTime.IsDue(entry) ? entry : null;
+            var chosen = entry.Lock is null && !storeTime.IsDue(entry) ? entry : null;
             return new(merge.Key, IsHeld: true, IsHeldByAll: false) { Chosen = chosen };
         }
         return new(merge.Key, isHeld, IsHeldByAll: false);

@@ -7,7 +7,7 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Operations.Listing;
 
 /// <summary>Asks a majority of the replicas which keys may have a value (rule R63).</summary>
-internal sealed class QuorumScan(ClusterContext cluster)
+internal sealed class QuorumScan(ReplicaSet replicas, ITermSource terms, OperationClock clock, QuorumPage quorumPages)
 {
     /// <summary>Merges the next rows of a majority, up to the last key that all of its replicas have reached.</summary>
     /// <param name="values">Each replica stops after this many rows with a value.</param>
@@ -17,12 +17,12 @@ internal sealed class QuorumScan(ClusterContext cluster)
         if (keys.Span.IsEmpty) return new([], null);
         IReadOnlyList<PeerReply.Rows>? pages;
         // A new configuration ends every round, and the peers may have it before this node knows.
-        var deadline = cluster.Clock.Deadline;
+        var deadline = clock.Deadline;
         while (true)
         {
             pages = await AskAsync(keys, values, deadline);
             if (pages is not null) break;
-            if (!await cluster.Replicas.AwaitMajorityAsync(deadline)) return null;
+            if (!await replicas.AwaitMajorityAsync(deadline)) return null;
         }
         var covered = pages.Aggregate(keys.Span, (span, page) => span.UpTo(page.End, keys.Descending));
         var rows = pages.SelectMany(page => page.Keys).Where(row => covered.Contains(row.Key.Text));
@@ -39,7 +39,7 @@ internal sealed class QuorumScan(ClusterContext cluster)
     /// <remarks>Deleted keys with a history are kept only for <see cref="PeerRequest.Page.MaxBytes"/>.</remarks>
     public async Task<CandidatePage?> NextPresentAsync(KeySelection keys, int values, int bytes)
     {
-        var page = bytes == 0 || keys.Span.IsEmpty ? null : await QuorumPage.TryReadAsync(cluster, keys, values, bytes);
+        var page = bytes == 0 || keys.Span.IsEmpty ? null : await quorumPages.TryReadAsync(keys, values, bytes);
         return await WithoutAbsentAsync(page ?? await NextAsync(keys, values), bytes == PeerRequest.Page.MaxBytes);
     }
 
@@ -49,7 +49,7 @@ internal sealed class QuorumScan(ClusterContext cluster)
     /// </summary>
     /// <returns>Null if the replicas differ in that range.</returns>
     public async Task<CandidatePage?> TryCountAsync(KeySelection keys, int values) =>
-        keys.Descending ? null : await WithoutAbsentAsync(await QuorumPage.TryCountAsync(cluster, keys, values));
+        keys.Descending ? null : await WithoutAbsentAsync(await quorumPages.TryCountAsync(keys, values));
 
     private async Task<CandidatePage?> WithoutAbsentAsync(CandidatePage? page, bool keepsHistories = false)
     {
@@ -69,10 +69,10 @@ internal sealed class QuorumScan(ClusterContext cluster)
         HashSet<Key> absent = [], histories = [];
         foreach (var chunk in keys.Chunk(Limits.PageKeys))
         {
-            var ask = new PeerRequest.Ballots(chunk) { ConfigurationEpoch = cluster.Terms.ConfigurationEpoch };
-            if (await cluster.Replicas.Links[0].AskAsync(ask, cluster) is not PeerReply.Ballots own) break;
+            var ask = new PeerRequest.Ballots(chunk) { ConfigurationEpoch = terms.ConfigurationEpoch };
+            if (await replicas.Links[0].AskAsync(ask, replicas) is not PeerReply.Ballots own) break;
             var others = await Majority.AskAsync(
-                cluster, ask, reply => Comparable(reply, own), cluster.Clock.RoundEnd, own);
+                replicas, ask, reply => Comparable(reply, own), clock.RoundEnd, own);
             if (others is null) break;
             histories.UnionWith(own.OnlyHistories ?? []);
             absent.UnionWith(chunk.Where((key, i) => (!own.Held[i].HasValue || histories.Contains(key))
@@ -92,11 +92,11 @@ internal sealed class QuorumScan(ClusterContext cluster)
     /// </summary>
     private async Task<IReadOnlyList<PeerReply.Rows>?> AskAsync(KeySelection keys, int values, Deadline deadline)
     {
-        var ask = new PeerRequest.Rows(keys, values) { ConfigurationEpoch = cluster.Terms.ConfigurationEpoch };
-        var pages = await Majority.AskAsync(cluster, ask, reply => reply as PeerReply.Rows, deadline);
+        var ask = new PeerRequest.Rows(keys, values) { ConfigurationEpoch = terms.ConfigurationEpoch };
+        var pages = await Majority.AskAsync(replicas, ask, reply => reply as PeerReply.Rows, deadline);
         if (pages is null) return null;
         var epoch = pages.Max(page => page.Epoch);
-        return pages.All(page => page.Epoch == epoch) || await Majority.InstallAsync(cluster, epoch) ? pages : null;
+        return pages.All(page => page.Epoch == epoch) || await Majority.InstallAsync(replicas, epoch) ? pages : null;
     }
 }
 

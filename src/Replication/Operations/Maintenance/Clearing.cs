@@ -1,4 +1,5 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Operations.Reads;
@@ -16,7 +17,9 @@ namespace OrleansKv.Replication.Operations.Maintenance;
 /// answers (rule R42). A promise under a later epoch then reports at least that floor from some replica of any
 /// majority, because the replica had raised it before it entered the epoch.
 /// </remarks>
-internal sealed class Clearing(ClusterContext cluster, IProposer proposer)
+internal sealed class Clearing(
+    ReplicaSet replicas, OperationClock clock, StoreTime storeTime, Refusals refusals, OperationIdAllocator ids,
+    IProposer proposer)
 {
     private const int RetryPause = 20;
 
@@ -41,10 +44,10 @@ internal sealed class Clearing(ClusterContext cluster, IProposer proposer)
     public async Task<Outcome> RunAsync(
         long revisionFloor, long? epoch, Deadline deadline, CancellationToken abandoned = default)
     {
-        if (cluster.Refusals.NoVote is { } noVote) return noVote;
-        if (cluster.Replicas.LacksMajority)
+        if (refusals.NoVote is { } noVote) return noVote;
+        if (replicas.LacksMajority)
             return new Outcome.NotApplied(
-                $"{cluster.Self} reaches no majority of the replicas: check the other nodes and the network.");
+                $"{replicas.Self} reaches no majority of the replicas: check the other nodes and the network.");
         Request ask = revisionFloor == 0 ? new Request.AskEpoch() : new Request.RaiseFloor(revisionFloor);
         if (await RetryAsync(() => HighestAsync(ask, RoundEnd(deadline)), deadline) is not { } highest)
             return NoMajority;
@@ -52,7 +55,7 @@ internal sealed class Clearing(ClusterContext cluster, IProposer proposer)
             return new Outcome.NotApplied(
                 $"The clear names epoch {epoch}, but the store is in epoch {highest.Epoch}: read the epoch again.");
         // If the process was paused or the request delayed, its client has given up, and others may have cleared.
-        if (cluster.Clock.IsPast(deadline) || abandoned.IsCancellationRequested)
+        if (clock.IsPast(deadline) || abandoned.IsCancellationRequested)
             return new Outcome.NotApplied("The request was not finished before its deadline.");
 
         // Every try asks for this same epoch. A higher one would also delete what was written after the clear (R24).
@@ -76,7 +79,7 @@ internal sealed class Clearing(ClusterContext cluster, IProposer proposer)
         var wasSent = false;
         while (true)
         {
-            var raise = ClearTarget.Raise(cluster.Ids.Next(), epoch, cluster.StoreTime.Median.Earliest);
+            var raise = ClearTarget.Raise(ids.Next(), epoch, storeTime.Median.Earliest);
             var (result, chosen) = await proposer.ProposeAsync(ControlKeys.ClearTarget, raise, deadline);
             var target = ClearTarget.Of(chosen?.Value);
             if (target >= epoch) return (target, null);
@@ -92,13 +95,13 @@ internal sealed class Clearing(ClusterContext cluster, IProposer proposer)
         while (true)
         {
             var result = await attempt();
-            if (result is not null || cluster.Clock.Until(deadline) <= RetryPause) return result;
-            await Task.Delay(TimeSpan.FromMilliseconds(RetryPause), cluster.Time);
+            if (result is not null || clock.Until(deadline) <= RetryPause) return result;
+            await Task.Delay(TimeSpan.FromMilliseconds(RetryPause), clock.Time);
         }
     }
 
     /// <summary>The deadline of one try, so that a silent peer costs one round and not the whole operation.</summary>
-    private Deadline RoundEnd(Deadline deadline) => deadline.NotAfter(cluster.Clock.RoundEnd);
+    private Deadline RoundEnd(Deadline deadline) => deadline.NotAfter(clock.RoundEnd);
 
     private async Task<Reply.CurrentEpoch?> HighestAsync(Request ask, Deadline deadline)
     {
@@ -107,7 +110,7 @@ internal sealed class Clearing(ClusterContext cluster, IProposer proposer)
     }
 
     private Task<IReadOnlyList<Reply.CurrentEpoch>?> AskAsync(Request request, Deadline deadline) =>
-        Majority.AskAsync(cluster, cluster.Replicas.Ask(request), EpochOf, deadline);
+        Majority.AskAsync(replicas, replicas.Ask(request), EpochOf, deadline);
 
     /// <summary>
     /// The clear epoch in a reply. A replica that is already in a later epoch has cleared everything that this request

@@ -9,22 +9,23 @@ namespace OrleansKv.Replication.Operations.Maintenance;
 /// consults under a lease (rules R132 and R176).
 /// </summary>
 internal sealed class ClusterRestores(
-    ClusterContext cluster, Replica replica, IHistoryStore histories, Func<Guid?> clusterId) : IRestoreStore
+    OperationClock clock, Refusals refusals, PolicyCopy policyCopy, PolicyReader policyReader, Replica replica,
+    IHistoryStore histories, Func<Guid?> clusterId) : IRestoreStore
 {
     public Guid? ClusterId => clusterId();
 
     /// <remarks>After a start, the replica's row is all that a node has until it reaches a majority.</remarks>
     public RestoreState Known =>
-        cluster.Policies.Last is var table && replica.PolicyVersion > table.Version
+        policyCopy.Last is var table && replica.PolicyVersion > table.Version
         && replica.TryReadLocal(PolicyTable.Key)?.Value is { } newer
             ? PolicyTable.Read(newer.Bytes.Span).Restores
             : table.Restores;
 
     public async ValueTask<RestoreState?> ReadAsync(CancellationToken cancellationToken)
     {
-        if (cluster.Policies.Current is { } leased) return leased.Restores;
-        if (cluster.Refusals.NotServing is not null) return null;
-        return (await cluster.ReadPoliciesAsync(cluster.Clock.Deadline).WaitAsync(cancellationToken))?.Restores;
+        if (policyCopy.Current is { } leased) return leased.Restores;
+        if (refusals.NotServing is not null) return null;
+        return (await policyReader.ReadAsync(clock.Deadline).WaitAsync(cancellationToken))?.Restores;
     }
 
     public Task<Outcome> EditAsync(Func<RestoreState, RestoreState> edit, CancellationToken cancellationToken) =>

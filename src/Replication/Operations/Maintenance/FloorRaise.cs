@@ -1,4 +1,6 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Clocks;
+using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Peers;
@@ -13,7 +15,9 @@ namespace OrleansKv.Replication.Operations.Maintenance;
 /// <param name="prefix">
 /// The keys whose tombstones are raised to the floor: ordinary ones, or those of an application.
 /// </param>
-internal sealed class FloorRaise(ClusterContext cluster, KeyOperations keys, long floor, string prefix)
+internal sealed class FloorRaise(
+    INodeState role, ReplicaSet replicas, ITermSource terms, OperationClock clock, StoreTime storeTime,
+    ProposerFactory proposerFactory, KeyOperations keys, long floor, string prefix)
 {
     /// <summary>Rows per page: few enough to be processed before a client gives up on its request.</summary>
     internal const int PageRows = 256;
@@ -32,27 +36,27 @@ internal sealed class FloorRaise(ClusterContext cluster, KeyOperations keys, lon
     /// <inheritdoc cref="INodeStore.RaiseFloorAsync"/>
     public async Task<FloorStep> RunAsync(string? cursor, CancellationToken cancellation)
     {
-        for (var deadline = cluster.Clock.Deadline; !cluster.Clock.IsPast(deadline) && cluster.Node.HasVote;)
+        for (var deadline = clock.Deadline; !clock.IsPast(deadline) && role.HasVote;)
         {
             if (await TryAsync(cursor).WaitAsync(cancellation) is { } page)
             {
-                foreach (var node in cursor is null ? cluster.Replicas.Quorum.Members.ToArray() : [])
+                foreach (var node in cursor is null ? replicas.Quorum.Members.ToArray() : [])
                     _ = DeliverAsync(node);
                 return page;
             }
-            await cluster.Clock.PauseAsync(RetryPause, cancellation);
+            await clock.PauseAsync(RetryPause, cancellation);
         }
         return new(null, Refusals.NoAnswer);
     }
 
     private async Task<FloorStep?> TryAsync(string? cursor)
     {
-        var quorum = cluster.Replicas.Quorum;
+        var quorum = replicas.Quorum;
 
         // The first page ends all older terms, whose proposers could still create keys below the floor (rule R115).
         if ((cursor is null ? await FindSealAsync(quorum) : Ballot.None) is not { } seal) return null;
         var after = cursor ?? (prefix == "" ? null : KeySpan.JustBelow(prefix));
-        var request = new PeerRequest.HandOver(new(cluster.Terms.Epoch, seal, floor), after, PageRows);
+        var request = new PeerRequest.HandOver(new(terms.Epoch, seal, floor), after, PageRows);
         if (await AskAllAsync<PeerReply.HandedOver>(quorum, link => AskAsync(link, request, quorum))
             is not var (pages, reached)) return null;
         var last = pages.Select(page => page.Last).OfType<string>().Min(KeyOrder.Instance);
@@ -74,13 +78,13 @@ internal sealed class FloorRaise(ClusterContext cluster, KeyOperations keys, lon
     /// </summary>
     private async Task DeliverAsync(NodeId node)
     {
-        var end = cluster.Clock.Now + cluster.Timing.Grace;
-        while (cluster.Clock.Now < end && cluster.Replicas.Quorum.Members.Contains(node))
+        var end = clock.Now + clock.Timing.Grace;
+        while (clock.Now < end && replicas.Quorum.Members.Contains(node))
         {
-            if (cluster.Replicas.Links.FirstOrDefault(link => link.Node == node) is { } reached
-                && await reached.AskAsync(new Request.RaiseFloor(floor), cluster) is Reply.CurrentEpoch)
+            if (replicas.Links.FirstOrDefault(link => link.Node == node) is { } reached
+                && await reached.AskAsync(new Request.RaiseFloor(floor), replicas) is Reply.CurrentEpoch)
                 return;
-            await cluster.Clock.PauseAsync(RetryPause, CancellationToken.None);
+            await clock.PauseAsync(RetryPause, CancellationToken.None);
         }
     }
 
@@ -108,15 +112,15 @@ internal sealed class FloorRaise(ClusterContext cluster, KeyOperations keys, lon
     {
         if ((await keys.TryReadEntryAsync(key))?.Entry is { Lock: null } entry)
         {
-            if (entry.Revision >= floor || !(entry.IsTombstone || cluster.StoreTime.IsDue(entry))) return true;
+            if (entry.Revision >= floor || !(entry.IsTombstone || storeTime.IsDue(entry))) return true;
             // Reading the key replaces its expired value with a tombstone.
-            if (!entry.IsTombstone && await keys.GetAsync(key, cluster.Clock.Deadline) is ReadResult.Unavailable)
+            if (!entry.IsTombstone && await keys.GetAsync(key, clock.Deadline) is ReadResult.Unavailable)
                 return false;
         }
-        using var proposer = new KeyProposer(key, cluster);
         var raise = new TombstoneRaise(floor);
-        return await proposer.ProposeAsync(raise, cluster.Clock.Deadline) is (Outcome.Committed, { } raised)
-            && (raised.Revision >= floor || !cluster.StoreTime.IsDue(raised));
+        var proposed = await proposerFactory.ProposeOnceAsync(key, raise, clock.Deadline);
+        return proposed is (Outcome.Committed, { } raised)
+            && (raised.Revision >= floor || !storeTime.IsDue(raised));
     }
 
     /// <summary>
@@ -127,7 +131,7 @@ internal sealed class FloorRaise(ClusterContext cluster, KeyOperations keys, lon
     private async Task<(T[] Replies, NodeSet From)?> AskAllAsync<T>(
         Quorum quorum, Func<IReplicaLink, Task<PeerReply?>> ask)
     {
-        var links = cluster.Replicas.LinksOf(quorum).Where(link => link is { IsVoting: true, IsFilling: false })
+        var links = replicas.LinksOf(quorum).Where(link => link is { IsVoting: true, IsFilling: false })
             .ToArray();
         var replies = await Task.WhenAll(links.Select(ask));
         var answered = NodeSet.Of(links.Where((_, i) => replies[i] is T).Select(link => link.Node));
@@ -135,5 +139,5 @@ internal sealed class FloorRaise(ClusterContext cluster, KeyOperations keys, lon
     }
 
     private async Task<PeerReply?> AskAsync(IReplicaLink link, PeerRequest request, Quorum quorum) =>
-        await link.AskAsync(request with { ConfigurationEpoch = quorum.ConfigurationEpoch }, cluster);
+        await link.AskAsync(request with { ConfigurationEpoch = quorum.ConfigurationEpoch }, replicas);
 }

@@ -6,7 +6,7 @@ namespace OrleansKv.Replication.Operations.Proposing;
 /// Limits how many idle keys get a grain for their first command, as a token bucket that holds one second's worth. An
 /// activation costs more than a write, so a flood of idle keys is served without grains.
 /// </summary>
-internal sealed class ActivationBudget(ClusterContext cluster)
+internal sealed class ActivationBudget(OperationClock clock)
 {
     /// <summary>Activations per second: more than interactive use needs, but a small fraction of a flood.</summary>
     public const int PerSecond = 100;
@@ -33,7 +33,7 @@ internal sealed class ActivationBudget(ClusterContext cluster)
         while (true)
         {
             var fullAt = Volatile.Read(ref _fullAt);
-            var now = cluster.Clock.Now;
+            var now = clock.Now;
             var next = Math.Max(fullAt, now) + (SecondMilliseconds / PerSecond);
             if (next > now + SecondMilliseconds) return false;
             if (Interlocked.CompareExchange(ref _fullAt, next, fullAt) == fullAt) return true;
@@ -43,7 +43,7 @@ internal sealed class ActivationBudget(ClusterContext cluster)
     /// <summary>Counts an idle key, and returns whether the leaky bucket now holds more than 1 s of them.</summary>
     private bool IsFlood()
     {
-        var now = cluster.Clock.Now;
+        var now = clock.Now;
         var backlog = Math.Max(_demandUntil, now) - now + (SecondMilliseconds / FloodPerSecond);
         _demandUntil = now + Math.Min(backlog, SecondMilliseconds + FloodGap);
         return backlog > SecondMilliseconds;

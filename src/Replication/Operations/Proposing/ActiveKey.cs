@@ -3,7 +3,6 @@ using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Reads;
 using OrleansKv.Replication.Peers;
-using OrleansKv.Replication.Replicas;
 
 namespace OrleansKv.Replication.Operations.Proposing;
 
@@ -15,20 +14,20 @@ public sealed class ActiveKey
 {
     private static readonly Reply.ReadAnswer NotRead = new(Ballot.None, null);
 
-    private readonly ClusterContext _cluster;
-    private readonly Replica _own;
+    private readonly ReplicaSet _replicas;
+    private readonly Func<Key, KeyProposer> _newProposer;
     private readonly ProposerCache _cache;
     private volatile Reply.ReadAnswer _held = NotRead;
     private volatile bool _hasEnded;
     private int _uses;
 
-    internal ActiveKey(Key key, ClusterContext cluster, Replica own, ProposerCache cache)
+    internal ActiveKey(Key key, ReplicaSet replicas, Func<Key, KeyProposer> newProposer, ProposerCache cache)
     {
         Key = key;
-        _cluster = cluster;
-        _own = own;
+        _replicas = replicas;
+        _newProposer = newProposer;
         _cache = cache;
-        Proposer = new(key, cluster, own);
+        Proposer = newProposer(key);
     }
 
     public Key Key { get; }
@@ -61,7 +60,7 @@ public sealed class ActiveKey
     public void Propose(ProposerCall proposal)
     {
         if (_hasEnded || !proposal.TryBegin()) return;
-        proposal.EnterGrain(_cluster.Self);
+        proposal.EnterGrain(_replicas.Self);
         try
         {
             Proposer.Submit(proposal);
@@ -99,7 +98,7 @@ public sealed class ActiveKey
     {
         ForgetRead();
         Proposer.Dispose();
-        Proposer = new(Key, _cluster, _own);
+        Proposer = _newProposer(Key);
     }
 
     internal void End()
@@ -115,13 +114,13 @@ public sealed class ActiveKey
     private sealed class Answer(ActiveKey activeKey, IGrainRead read)
         : ChosenQuery(read.Epoch, read.ConfigurationEpoch), IReplyReceiver
     {
-        private readonly OpenSpan? _span = NodeTraces.BeginGrain(read.Trace, activeKey._cluster.Self);
+        private readonly OpenSpan? _span = NodeTraces.BeginGrain(read.Trace, activeKey._replicas.Self);
         private Reply.ReadAnswer _held = activeKey._held;
         private ChosenEntry? _chosen;
 
         private Ballot Known => _held.Entry?.Epoch == Epoch ? _held.Accepted : Ballot.None;
 
-        public void Observe(bool withPromise) => activeKey._cluster.Replicas.Links[0].Send(
+        public void Observe(bool withPromise) => activeKey._replicas.Links[0].Send(
             new(new Request.Read(activeKey.Key, Epoch, Known) { WithPromise = withPromise })
             {
                 ConfigurationEpoch = ConfigurationEpoch,

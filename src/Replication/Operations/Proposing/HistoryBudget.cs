@@ -9,7 +9,7 @@ namespace OrleansKv.Replication.Operations.Proposing;
 /// The other budgets count only the bytes that a client sends, but a one-byte put can rewrite a megabyte of history. A
 /// batch of such puts would overflow the peer streams for every client.
 /// </summary>
-internal sealed class HistoryBudget(ClusterContext cluster, Replica own)
+internal sealed class HistoryBudget(OperationClock clock, Func<PolicyTable> policies, Replica own)
 {
     private static readonly Outcome Busy =
         new Outcome.NotApplied("Too many keys with large values or histories are being changed at the same time.");
@@ -41,7 +41,7 @@ internal sealed class HistoryBudget(ClusterContext cluster, Replica own)
     {
         if (call.Command is LockStep.Release or OutcomeLookup) return null;
         var trims = call.Command is HistoryTrim or LockStep.Purge;
-        if (!trims && !cluster.Policies.Last.RuleOf(key).Keeps && !IsUncounted(key, call)) return null;
+        if (!trims && !policies().RuleOf(key).Keeps && !IsUncounted(key, call)) return null;
         if (own.TryReadLocal(key) is not { Lock: null, Bytes: > SmallEntry } held) return null;
         lock (_gate)
         {
@@ -63,7 +63,7 @@ internal sealed class HistoryBudget(ClusterContext cluster, Replica own)
         try
         {
             // Stop waiting while there is still time for a round. Starting later would risk an unknown outcome.
-            hasBegun = hasBegun || await BeginsAsync(turn, new(call.Deadline - (cluster.Timing.Operation / 4)));
+            hasBegun = hasBegun || await BeginsAsync(turn, new(call.Deadline - (clock.Timing.Operation / 4)));
             return hasBegun ? await propose().OffScheduler() : new(Busy, null);
         }
         finally
@@ -82,7 +82,7 @@ internal sealed class HistoryBudget(ClusterContext cluster, Replica own)
     private async Task<bool> BeginsAsync(Turn turn, Deadline latest)
     {
         var begins = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
-        using var limit = cluster.Clock.At(latest, () => begins.TrySetResult(false));
+        using var limit = clock.At(latest, () => begins.TrySetResult(false));
         _ = NotifyAsync();
         return await begins.Task.OffScheduler();
 

@@ -1,5 +1,4 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Replicas;
 
 namespace OrleansKv.Replication.Operations.Proposing;
@@ -8,7 +7,7 @@ namespace OrleansKv.Replication.Operations.Proposing;
 /// Finds a term that lets a key's new proposer skip the prepare. It either claims the key under the share term, which
 /// this node has prepared for all its keys, or resumes the term of an evicted proposer (rules R12, R57 and R127).
 /// </summary>
-internal sealed class InitialTerm(Key key, ClusterContext cluster, Replica own)
+internal sealed class InitialTerm(Key key, OwnShare ownShare, ParkedTerms parked, ITermSource terms, Replica own)
 {
     private volatile bool _isTaken;
 
@@ -25,10 +24,10 @@ internal sealed class InitialTerm(Key key, ClusterContext cluster, Replica own)
     /// </summary>
     public Found Find()
     {
-        var share = cluster.Share;
+        var share = ownShare.Term;
         var mayClaim = !_isTaken || share != _share;
         if (mayClaim) _share = share;
-        var claim = mayClaim ? share?.TryClaim(key, cluster.Terms) : null; // before the row is read (rule R57)
+        var claim = mayClaim ? share?.TryClaim(key, terms) : null; // before the row is read (rule R57)
         if (!own.TryReadRow(key, out var row))
         {
             claim?.GiveUp();
@@ -47,14 +46,17 @@ internal sealed class InitialTerm(Key key, ClusterContext cluster, Replica own)
     /// </summary>
     public void ApplyTo(Found found, Proposer proposer)
     {
-        var configuration = cluster.Terms.ConfigurationEpoch;
+        var configuration = terms.ConfigurationEpoch;
         if (_isTaken) ClaimAgain(found, proposer);
         else if (found.Claimed is var (claim, promise)) proposer.Adopt(claim, promise);
-        else if (cluster.Parked.TryTake(found.Row, cluster.Self, configuration) is var (last, chosen))
+        else if (parked.TryTake(found.Row, own.Node, configuration) is var (last, chosen))
             proposer.Resume(last, chosen, configuration);
         _isTaken = true;
         if (proposer.IsBetweenRounds) proposer.Observe(found.Promised);
     }
+
+    /// <summary>Leaves the term of a proposer that ends to the key's next proposer (rule R12).</summary>
+    public void Park(Proposer proposer) => parked.Add(proposer.Park());
 
     private static void ClaimAgain(Found found, Proposer proposer)
     {

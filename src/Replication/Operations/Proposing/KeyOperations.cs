@@ -1,4 +1,5 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Reads;
 
@@ -6,16 +7,14 @@ namespace OrleansKv.Replication.Operations.Proposing;
 
 /// <summary>
 /// Changes and reads single keys at this node, whichever node owns them. A proposer stamps no times and reads no
-/// other keys, so this class supplies the time, the history policy and the retry log, and deletes an expired value
-/// before anything changes it.
+/// other keys, so this class supplies the time and the history policy, lets <see cref="RetryGuard"/> check for
+/// retries, and deletes an expired value before anything changes it.
 /// </summary>
-public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
+internal sealed class KeyOperations(
+    OperationClock clock, StoreTime storeTime, ClockWait clockWait, ClockAgreement agreement, Refusals refusals,
+    OperationIdAllocator ids, QuorumReader quorumReader, LockResolver locks, PolicyReader policyReader,
+    IProposer proposer, RetryGuard retries)
 {
-    internal static readonly Outcome ClocksUnknown =
-        new Outcome.NotApplied(
-            "This node has not compared its clock with a majority of the nodes yet. If this lasts, check the other "
-            + "nodes and their clocks.");
-
     /// <summary>Carries out a request that was routed to this node as the owner of the key.</summary>
     internal Task<Outcome> RunAsync(Key key, IForwardable request, Deadline deadline) =>
         request is Dispatch(var change, var fence)
@@ -23,89 +22,49 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
             : LookUpAsync(key, (OutcomeLookup)request, deadline);
 
     /// <summary>
-    /// Proposes a change. Proposes it again if the proposer needs a newer retry log, a search for earlier attempts, or
-    /// an expired value deleted first.
+    /// Proposes a change. Proposes it again if <see cref="RetryGuard"/> says so, or after deleting a value that has
+    /// expired.
     /// </summary>
     public async Task<Outcome> ChangeAsync(
         Key key, Change change, Deadline deadline, Fence? fence = null, bool bypassesOwner = false)
     {
         // The entry records this time with the change's id, and retries are judged by it. It comes from a majority,
         // because one slow clock would make the change look older than its own first attempt (rule R60).
-        if (await cluster.WaitForClocksAsync(deadline) is not { } now)
-            return cluster.Refusals.MostSpecific(ClocksUnknown);
-        cluster.Agreement.NoteStamp(fence?.Mark.Milliseconds ?? 0, now);
+        if (await clockWait.UntilKnownAsync(deadline) is not { } now)
+            return refusals.MostSpecific(Refusals.ClocksUnknown);
+        agreement.NoteStamp(fence?.Mark.Milliseconds ?? 0, now);
         change = change.ExpiringFrom(new(now));
         ChangeAttempt stamped = new(change) { LastSentBy = new(now), Fence = fence, BypassesOwner = bypassesOwner };
 
         // Without the current policy, the change could discard a value that the history must keep (rule R132).
-        if (await cluster.WithPolicyAsync(key, stamped, deadline) is not { } attempt)
-            return cluster.Refusals.Unanswered;
+        if (await policyReader.WithPolicyAsync(key, stamped, deadline) is not { } attempt)
+            return refusals.Unanswered;
 
         // An unfinished restore would keep this change in place of the saved value (rule R176).
-        if (!change.Options.IsRestore && cluster.Policies.Last.Restores.RefusalOfWrite(key) is { } restoring)
+        if (!change.Options.IsRestore && policyReader.Last.Restores.RefusalOfWrite(key) is { } restoring)
             return restoring;
 
-        var usesLog = UsesLog(key, change);
-        var began = cluster.StoreTime.Median.Earliest;
-        Entry[] seen = []; // the entry, if any, for which the proposer found the retry log too old
-        while (true)
+        var began = storeTime.Median.Earliest;
+        (attempt, var result) = await retries.CheckAsync(key, attempt, deadline);
+        while (result is null)
         {
-            // Even a first attempt consults the retry log: its retry may have overtaken it (rule R105).
-            var needsLookup = usesLog && (attempt.Log is null || (seen is [var entry] && attempt.Log.IsBehind(entry)));
-            if (needsLookup)
-            {
-                if (await cluster.GetRetryLogAsync([attempt.Change], seen, deadline) is not { } log)
-                    return cluster.Refusals.Unanswered;
-                attempt = cluster.RetryLog.LookUp(log, attempt);
-
-                // The log had no room for this retry. If it were applied without a note, a delayed first attempt could
-                // be applied as well (rule R104). It can still get the result of an earlier attempt.
-                if (log.Lacks(attempt.Change))
-                {
-                    var known = await FindAsync(key, attempt, deadline);
-                    return cluster.RetryLog.Counted(known ?? cluster.Refusals.NoRoom ?? cluster.RetryLog.Full);
-                }
-            }
-            attempt = cluster.RetryLog.WithoutDoubtfulDate(attempt);
-
             // Expiry is judged by the earliest possible time, so that a fast clock ends no value early (rule R19). That
             // time does not advance with the rounds, or changes that have waited would each expire the one before.
-            attempt = attempt with { ProposedAt = new(Math.Min(began, cluster.StoreTime.Median.Earliest)) };
+            attempt = attempt with { ProposedAt = new(Math.Min(began, storeTime.Median.Earliest)) };
             var proposed = await proposer.ProposeAsync(key, attempt, deadline).OffScheduler();
-            var (result, chosen) = proposed;
-            if (result is Outcome.NotApplied { Cause: Cause.RetryLogIsBehind })
-            {
-                seen = [chosen!];
-                continue;
-            }
-
-            // The entry has dropped the ids that would show an earlier attempt. The retry is proposed again only if the
-            // ids that the replicas have cached prove that no attempt was applied (rule R108).
-            if (result is Outcome.Unknown { IsForgotten: true } && usesLog && attempt.Change.IsRetry)
-            {
-                // The retry log does not record the last clear yet. This attempt may have been applied before it.
-                if (attempt.Log!.Epoch < chosen!.Epoch) return result;
-                if (await EarlierAttempts.FindAsync(cluster, key, attempt, chosen, deadline) is { } earlier)
-                    return earlier;
-                attempt = attempt with { AbsentUpTo = chosen.Revision };
-                continue;
-            }
-
-            // "Disk full" says that nothing was changed, which is false if an earlier attempt succeeded (rule R109).
-            var mayHaveEarlierAttempt = attempt.Change.IsRetry || change.Fingerprint != 0;
-            if (result is Outcome.InsufficientStorage && mayHaveEarlierAttempt)
-                return await FindAsync(key, attempt, deadline) ?? result;
 
             // An expired value is deleted, and the change is judged again (rule R25).
             if (OverdueEntry(proposed) is { } overdue) await ExpireAsync(key, overdue, deadline);
-            else if (result is not Outcome.Overdue) return result;
+            else if (proposed.Result is not Outcome.Overdue)
+                (attempt, result) = await retries.ReviewAsync(key, attempt, proposed, deadline);
         }
+        return result;
     }
 
     /// <summary>Reads the chosen entry, even if locked or expired. Writes nothing if the replicas agree.</summary>
     /// <returns>Null if no majority answered in time.</returns>
     internal async Task<ProvenEntry?> ChosenAsync(Key key, Deadline deadline) =>
-        await QuorumRead.RunAsync(cluster, key, deadline) ?? (await proposer.ProposeAsync(key, null, deadline)).Proven;
+        await quorumReader.ReadAsync(key, deadline) ?? (await proposer.ProposeAsync(key, null, deadline)).Proven;
 
     /// <summary>
     /// Proposes a lock step, a trim or an expiry. If an expired value fails the command, deletes that value and
@@ -116,7 +75,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
     {
         while (true)
         {
-            if (step is LockStep.Take take) step = take with { ProposedAt = new(cluster.StoreTime.Median.Earliest) };
+            if (step is LockStep.Take take) step = take with { ProposedAt = new(storeTime.Median.Earliest) };
             var proposed = await proposer.ProposeAsync(key, step, deadline).OffScheduler();
             if (OverdueEntry(proposed) is { } overdue) await ExpireAsync(key, overdue, deadline);
             else if (proposed.Result is not Outcome.Overdue) return proposed;
@@ -141,7 +100,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
 
     /// <summary>Reads a key linearizably: from a majority, or through the proposer if the replicas disagree.</summary>
     public async Task<ReadResult> GetAsync(Key key, Deadline deadline) =>
-        await ResultAsync(key, await QuorumRead.RunAsync(cluster, key, deadline), deadline)
+        await ResultAsync(key, await quorumReader.ReadAsync(key, deadline), deadline)
         ?? await ReadByProposingAsync(key, deadline);
 
     /// <summary>Turns a chosen entry into a get's result: resolves its lock, and deletes an expired value.</summary>
@@ -154,13 +113,13 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
 
     /// <summary>Reads the chosen entry, which may be a tombstone, from a majority and without a disk write.</summary>
     /// <returns>Null if no majority agrees in time.</returns>
-    internal Task<ProvenEntry?> TryReadEntryAsync(Key key) => QuorumRead.RunAsync(cluster, key, cluster.Clock.Deadline);
+    internal Task<ProvenEntry?> TryReadEntryAsync(Key key) => quorumReader.ReadAsync(key, clock.Deadline);
 
     /// <summary>Reads the chosen entry through the proposer, which works even if the replicas disagree.</summary>
     /// <returns>Null if no majority answered in time.</returns>
     internal async Task<ProvenEntry?> ReadEntryByProposingAsync(Key key)
     {
-        var proposed = await proposer.ProposeAsync(key, null, cluster.Clock.Deadline);
+        var proposed = await proposer.ProposeAsync(key, null, clock.Deadline);
         return proposed is { Result: Outcome.Committed, Entry: { } entry } ? new(entry) : null;
     }
 
@@ -172,7 +131,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
         var proposed = await proposer.ProposeAsync(key, null, deadline);
         if (proposed.Entry is { Lock: not null } locked)
         {
-            var visible = await LockResolver.VisibleAsync(cluster, key, locked, deadline, async () =>
+            var visible = await locks.VisibleAsync(key, locked, deadline, async () =>
                 (await proposer.ProposeAsync(key, null, deadline)).Proven);
             if (visible is null) return new ReadResult.Unavailable(Refusals.NoAnswer);
             proposed = proposed with { Entry = visible.Entry };
@@ -193,7 +152,7 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
     /// </returns>
     public async ValueTask<ReadResult?> ResultOrExpireAsync(Key key, Entry? entry, Deadline deadline)
     {
-        if (entry is null || !cluster.StoreTime.IsDue(entry)) return ResultOf(entry);
+        if (entry is null || !storeTime.IsDue(entry)) return ResultOf(entry);
 
         // The key is absent only once its tombstone is chosen. Otherwise a slower clock could show it again (rule R25).
         return await ExpireAsync(key, entry, deadline) switch
@@ -215,31 +174,18 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
     }
 
     /// <summary>
-    /// Whether a change must consult the retry log. Two kinds need not: a first attempt that is conditional on a
-    /// revision, which cannot be applied twice, and a change to cluster metadata, which no client writes.
-    /// </summary>
-    private static bool UsesLog(Key key, Change change) =>
-        !key.IsClusterMetadata && (change.IsRetry || change.Condition.Kind != ConditionKind.Revision);
-
-    /// <summary>
     /// Proposes an outcome lookup. Like a change, it is rejected while this node lacks the store's time or the history
     /// policies, and its sender then asks the next owner.
     /// </summary>
     private async Task<Outcome> LookUpAsync(Key key, OutcomeLookup lookup, Deadline deadline)
     {
-        if (await cluster.WaitForClocksAsync(deadline) is not { } now)
-            return cluster.Refusals.MostSpecific(ClocksUnknown);
-        cluster.Agreement.NoteStamp(lookup.Fence.Mark.Milliseconds, now);
-        if (!key.IsClusterMetadata && await cluster.GetPoliciesAsync(deadline) is null)
-            return cluster.Refusals.Unanswered;
+        if (await clockWait.UntilKnownAsync(deadline) is not { } now)
+            return refusals.MostSpecific(Refusals.ClocksUnknown);
+        agreement.NoteStamp(lookup.Fence.Mark.Milliseconds, now);
+        if (!key.IsClusterMetadata && await policyReader.GetAsync(deadline) is null)
+            return refusals.Unanswered;
         return (await proposer.ProposeAsync(key, lookup, deadline).OffScheduler()).Result;
     }
-
-    /// <summary>Looks for an earlier attempt's result, for a change that cannot be applied now (rule R109).</summary>
-    private async Task<Outcome?> FindAsync(Key key, ChangeAttempt attempt, Deadline deadline) =>
-        await ChosenAsync(key, deadline) is { } read
-            ? await EarlierAttempts.FindAsync(cluster, key, attempt, EarlierAttempts.EntryOf(read), deadline)
-            : cluster.Refusals.Unanswered;
 
     /// <summary>
     /// The entry that rejected a command, if its value has expired and must be deleted first. Otherwise null, as when a
@@ -247,19 +193,19 @@ public sealed class KeyOperations(ClusterContext cluster, IProposer proposer)
     /// </summary>
     private Entry? OverdueEntry(Proposed proposed) =>
         proposed is { Result: Outcome.Overdue or Outcome.ConditionFailed, Entry: { } entry }
-        && cluster.StoreTime.IsDue(entry)
+        && storeTime.IsDue(entry)
             ? entry
             : null;
 
     private async Task<Outcome> ExpireAsync(Key key, Entry overdue, Deadline deadline)
     {
-        if (await cluster.WaitForClocksAsync(deadline) is not { } now) return ClocksUnknown;
-        var stamped = new ValueExpiry(cluster.Ids.Next(), new(overdue.ExpiresAt)) { LastSentBy = new(now) };
-        var expiry = await cluster.WithPolicyAsync(key, stamped, deadline);
-        if (expiry is null) return cluster.Refusals.Unanswered;
+        if (await clockWait.UntilKnownAsync(deadline) is not { } now) return Refusals.ClocksUnknown;
+        var stamped = new ValueExpiry(ids.Next(), new(overdue.ExpiresAt)) { LastSentBy = new(now) };
+        var expiry = await policyReader.WithPolicyAsync(key, stamped, deadline);
+        if (expiry is null) return refusals.Unanswered;
         return (await proposer.ProposeAsync(key, expiry, deadline)).Result;
     }
 
     private Task<ProvenEntry?> VisibleAsync(Key key, Entry locked, Deadline deadline) =>
-        LockResolver.VisibleAsync(cluster, key, locked, deadline, () => QuorumRead.RunAsync(cluster, key, deadline));
+        locks.VisibleAsync(key, locked, deadline, () => quorumReader.ReadAsync(key, deadline));
 }

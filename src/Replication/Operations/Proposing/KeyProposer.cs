@@ -4,7 +4,6 @@ using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Peers;
-using OrleansKv.Replication.Replicas;
 
 namespace OrleansKv.Replication.Operations.Proposing;
 
@@ -14,9 +13,14 @@ namespace OrleansKv.Replication.Operations.Proposing;
 public sealed class KeyProposer : IProposer, IDisposable
 {
     private readonly Key _key;
-    private readonly ClusterContext _cluster;
     private readonly InitialTerm? _initialTerm;
     private readonly Proposer _proposer;
+    private readonly ReplicaSet _replicas;
+    private readonly OperationClock _clock;
+    private readonly ProposalGate _admission;
+    private readonly LockResolver _locks;
+    private readonly RoundCounts _rounds;
+    private readonly Action<string, Exception> _report;
     private readonly Lock _gate = new();
     private readonly ITimer _timer;
     private long _timerAt = long.MaxValue;
@@ -29,27 +33,22 @@ public sealed class KeyProposer : IProposer, IDisposable
     private volatile ProposerCall? _traced;
     private bool _disposed;
 
-    /// <param name="own">
-    /// This node's replica. If given, the proposer can skip its first prepare, by using the term that the node prepared
-    /// for all its keys, or one that the key's previous proposer left behind. It also leaves its own term behind when
-    /// it is disposed. If null, the first round is a prepare.
-    /// </param>
-    public KeyProposer(Key key, ClusterContext cluster, Replica? own = null)
+    /// <param name="initialTerm">Finds a term that saves the first prepare; null: the first round is a prepare.</param>
+    /// <param name="report">Reports an exception after which the proposer continues.</param>
+    internal KeyProposer(
+        Key key, Proposer proposer, InitialTerm? initialTerm, ReplicaSet replicas, OperationClock clock,
+        ProposalGate admission, LockResolver locks, RoundCounts rounds, Action<string, Exception> report)
     {
-        _cluster = cluster;
         _key = key;
-        if (own is not null) _initialTerm = new(key, cluster, own);
-        var timing = ProposerTiming.Default with
-        {
-            RoundTimeout = cluster.Timing.Round,
-            LockPatience = cluster.Timing.Suspicion,
-        };
-        _proposer = new Proposer(key, cluster.Terms, cluster.Seeds, timing)
-        {
-            DroppedIds = own?.DroppedIds,
-            Clock = cluster.ProposerClock,
-        };
-        _timer = cluster.Time.CreateTimer(OnTimer, null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _proposer = proposer;
+        _initialTerm = initialTerm;
+        _replicas = replicas;
+        _clock = clock;
+        _admission = admission;
+        _locks = locks;
+        _rounds = rounds;
+        _report = report;
+        _timer = clock.Time.CreateTimer(OnTimer, null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
     /// <inheritdoc cref="IProposer.ProposeAsync"/>
@@ -64,8 +63,8 @@ public sealed class KeyProposer : IProposer, IDisposable
     /// </summary>
     internal Task<Proposed> Submit(ProposerCall call)
     {
-        if (RefusalOf(call) is { } refusal) call.Complete(refusal);
-        else if (_cluster.Replicas.ReachesMajority) Enqueue(call);
+        if (_admission.RefusalOf(_key, call) is { } refusal) call.Complete(refusal);
+        else if (_replicas.ReachesMajority) Enqueue(call);
         else _ = EnqueueOnceReachedAsync(call);
         return call.Task;
     }
@@ -104,20 +103,8 @@ public sealed class KeyProposer : IProposer, IDisposable
             if (_disposed) return;
             _disposed = true;
             if (_proposer.Pending == 0) _timer.Dispose();
-            if (_initialTerm is not null) _cluster.Parked.Add(_proposer.Park());
+            _initialTerm?.Park(_proposer);
         }
-    }
-
-    private Outcome? RefusalOf(ProposerCall call)
-    {
-        if (_cluster.Refusals.NoVote is { } noVote) return noVote;
-
-        // The process has just resumed from a long pause. The command may date from before the pause, and an
-        // administrator may have undone it since (rule R163).
-        if (call.CountsAsChange && ControlKeys.Contain(_key) && _cluster.Pauses.HasResumed) return Refusals.Resumed;
-        var needsRoom = call.Change is { IsDelete: false } or { Options.SavedHistory.IsEmpty: false }
-            || call.Command is LockStep.Take;
-        return needsRoom && !_key.IsClusterMetadata ? _cluster.Refusals.NoRoom : null;
     }
 
     /// <summary>
@@ -127,8 +114,8 @@ public sealed class KeyProposer : IProposer, IDisposable
     {
         try
         {
-            if (await _cluster.Replicas.AwaitMajorityAsync(new(call.Deadline)).OffScheduler()) Enqueue(call);
-            else call.Complete(_cluster.Refusals.NoMajority);
+            if (await _replicas.AwaitMajorityAsync(new(call.Deadline)).OffScheduler()) Enqueue(call);
+            else call.Complete(_admission.NoMajority);
         }
         catch (Exception e)
         {
@@ -138,17 +125,16 @@ public sealed class KeyProposer : IProposer, IDisposable
 
     private void Enqueue(ProposerCall call)
     {
-        if (!_cluster.Waiting.TryEnter(call.ValueBytes))
+        if (!_admission.TryEnter(call))
         {
-            call.Complete(
-                new Outcome.NotApplied("Too many operations are waiting at this node: send fewer at a time."));
+            call.Complete(ProposalGate.Full);
             return;
         }
         if (call.Trace is not null) _traced = call;
         var found = _initialTerm?.Find() ?? default;
         lock (_gate)
         {
-            Enqueue(call, found, _cluster.Clock.Now);
+            Enqueue(call, found, _clock.Now);
             if (!QueueEffects()) return;
         }
         ExecuteEffects();
@@ -172,7 +158,7 @@ public sealed class KeyProposer : IProposer, IDisposable
 
     private void Complete(ProposerCall call, Outcome result, Entry? chosen)
     {
-        _cluster.Waiting.Leave(call.ValueBytes);
+        _admission.Leave(call);
         call.Complete(result, chosen);
     }
 
@@ -180,7 +166,7 @@ public sealed class KeyProposer : IProposer, IDisposable
     {
         lock (_gate)
         {
-            _proposer.Receive(from, round, reply, _cluster.Clock.Now);
+            _proposer.Receive(from, round, reply, _clock.Now);
             if (!QueueEffects()) return;
         }
         ExecuteEffects();
@@ -211,7 +197,7 @@ public sealed class KeyProposer : IProposer, IDisposable
             {
                 // No other thread executes this key's effects until the loop ends, so it must continue. A request that
                 // was not sent is like a lost one: its round times out.
-                _cluster.ReportFailure("proposing a change", e);
+                _report("proposing a change", e);
                 if (next is Effect.Complete { Proposal: ProposerCall call }) call.Fail(e);
             }
         }
@@ -233,18 +219,18 @@ public sealed class KeyProposer : IProposer, IDisposable
         {
             case Effect.Complete done:
                 if (_traced == done.Proposal) _traced = null;
-                if (done.Proposal.WaitsFor is not null) _cluster.Transactions.CountWait();
+                if (done.Proposal.WaitsFor is not null) _locks.CountWait();
                 Complete((ProposerCall)done.Proposal, done.Result, done.Entry);
                 break;
             case Effect.Offer offer:
                 offer.Query.Take(offer.Chosen);
                 break;
             case Effect.Broadcast send:
-                _cluster.Rounds.Count(send.Request);
+                _rounds.Count(send.Request);
                 Send(send, BeginSpan(send));
                 break;
             case Effect.Wound wound:
-                LockResolver.Wound(_cluster, wound.Execution);
+                _locks.Wound(wound.Execution);
                 break;
             case Effect.Inquire inquiry:
                 _ = InquireAsync(inquiry);
@@ -262,8 +248,7 @@ public sealed class KeyProposer : IProposer, IDisposable
         }
         try
         {
-            await LockResolver.EndLockAsync(_cluster, this, _key, inquiry.Execution, inquiry.MustEnd)
-                .OffScheduler();
+            await _locks.EndLockAsync(this, _key, inquiry.Execution, inquiry.MustEnd).OffScheduler();
         }
         finally
         {
@@ -281,12 +266,12 @@ public sealed class KeyProposer : IProposer, IDisposable
             Trace = span?.Context,
         };
         var round = new Round(this, send.Round, span);
-        foreach (var link in _cluster.Replicas.LinksOf(send.Quorum)) link.Send(request, round);
+        foreach (var link in _replicas.LinksOf(send.Quorum)) link.Send(request, round);
     }
 
     private OpenSpan? BeginSpan(Effect.Broadcast send) => _traced is { } operation
         ? NodeTraces.Begin(
-            NodeTraces.NameOf(send.Request), ActivityKind.Client, operation.Trace, _cluster.Self, send.Quorum.Fewest)
+            NodeTraces.NameOf(send.Request), ActivityKind.Client, operation.Trace, _replicas.Self, send.Quorum.Fewest)
         : null;
 
     /// <summary>
@@ -300,8 +285,8 @@ public sealed class KeyProposer : IProposer, IDisposable
         var due = _proposer.WakeAt;
         if (due >= _timerAt) return;
         _timerAt = due;
-        var pause = (int)Math.Clamp(due - _cluster.Clock.Now, 1, int.MaxValue);
-        _timer.Change(SharedTick.Align(pause, _cluster.Time), Timeout.InfiniteTimeSpan);
+        var pause = (int)Math.Clamp(due - _clock.Now, 1, int.MaxValue);
+        _timer.Change(SharedTick.Align(pause, _clock.Time), Timeout.InfiniteTimeSpan);
     }
 
     private void OnTimer(object? state)
@@ -309,8 +294,8 @@ public sealed class KeyProposer : IProposer, IDisposable
         lock (_gate)
         {
             _timerAt = long.MaxValue;
-            if (_cluster.Node.IsOutside) _proposer.Abandon(); // not a member: clients should switch nodes now
-            _proposer.Tick(_cluster.Clock.Now);
+            if (_admission.IsOutside) _proposer.Abandon(); // not a member: clients should switch nodes now
+            _proposer.Tick(_clock.Now);
             if (!QueueEffects()) return;
         }
         ExecuteEffects();

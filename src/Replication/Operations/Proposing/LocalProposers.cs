@@ -9,7 +9,7 @@ namespace OrleansKv.Replication.Operations.Proposing;
 /// bulk work, during a burst of accesses to idle keys, and while the silo is down. If the grain does not start a call
 /// in time, this node submits the call directly, so a failing silo causes no unknown outcomes.
 /// </summary>
-public sealed class LocalProposers(ClusterContext cluster, ProposerCache cache) : IProposer
+public sealed class LocalProposers(OperationClock clock, ProposerCache cache) : IProposer
 {
     /// <summary>
     /// The calls sent to grains that may not have started yet, oldest first. Also the lock for this queue and the
@@ -26,7 +26,7 @@ public sealed class LocalProposers(ClusterContext cluster, ProposerCache cache) 
     public ProposerCache Cache => cache;
 
     /// <summary>Limits the grains that the first get or change of an idle key activates.</summary>
-    internal ActivationBudget Activations { get; } = new(cluster);
+    internal ActivationBudget Activations { get; } = new(clock);
 
     /// <summary>Limits concurrent writes of keys with large histories; null: no limit.</summary>
     internal HistoryBudget? Budget { get; init; }
@@ -51,8 +51,8 @@ public sealed class LocalProposers(ClusterContext cluster, ProposerCache cache) 
     private async Task<Proposed> FetchAndRunAsync(RowFetcher rows, Key key, ProposerCall call)
     {
         // A refusal must reach the sender of a forwarded change in time, or its outcome would be unknown.
-        var latest = new Deadline(Math.Min(call.Deadline, cluster.Clock.Now + (cluster.Timing.Operation / 2)));
-        if (!await rows.FetchAsync(key, cluster.Clock, latest).OffScheduler()) return new(RowFetching.TooSlow, null);
+        var latest = new Deadline(Math.Min(call.Deadline, clock.Now + (clock.Timing.Operation / 2)));
+        if (!await rows.FetchAsync(key, clock, latest).OffScheduler()) return new(RowFetching.TooSlow, null);
         return await RunInBudgetAsync(key, call).OffScheduler();
     }
 
@@ -95,9 +95,9 @@ public sealed class LocalProposers(ClusterContext cluster, ProposerCache cache) 
         lock (_sent)
         {
             while (_sent.TryPeek(out var oldest) && oldest.Call.IsBegun) _sent.Dequeue();
-            Deadline due = new(Math.Min(cluster.Clock.Now + (cluster.Timing.Suspicion / 4), call.Deadline));
+            Deadline due = new(Math.Min(clock.Now + (clock.Timing.Suspicion / 4), call.Deadline));
             _sent.Enqueue((call, activeKey, due));
-            _timer ??= cluster.Clock.At(due, TakeBackOverdue);
+            _timer ??= clock.At(due, TakeBackOverdue);
         }
         grains.Propose(activeKey, call);
     }
@@ -113,10 +113,10 @@ public sealed class LocalProposers(ClusterContext cluster, ProposerCache cache) 
     {
         lock (_sent)
         {
-            if (_sent.TryPeek(out var oldest) && (oldest.Call.IsBegun || cluster.Clock.IsPast(oldest.Due)))
+            if (_sent.TryPeek(out var oldest) && (oldest.Call.IsBegun || clock.IsPast(oldest.Due)))
                 return (_sent.Dequeue().Call, oldest.ActiveKey);
             _timer?.Dispose();
-            _timer = _sent.Count == 0 ? null : cluster.Clock.At(oldest.Due, TakeBackOverdue);
+            _timer = _sent.Count == 0 ? null : clock.At(oldest.Due, TakeBackOverdue);
             return null;
         }
     }

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using OrleansKv.Replication.Operations.Context;
-using OrleansKv.Replication.Replicas;
 
 namespace OrleansKv.Replication.Operations.Proposing;
 
@@ -15,7 +14,7 @@ namespace OrleansKv.Replication.Operations.Proposing;
 /// unless it was used since the previous sweep.
 /// </remarks>
 /// <param name="capacity">In bytes.</param>
-public sealed class ProposerCache(ClusterContext cluster, Replica own, long capacity)
+public sealed class ProposerCache(ReplicaSet replicas, Func<Key, KeyProposer> newProposer, long capacity)
 {
     /// <summary>The memory of an activation without its value. An entry without a grain is charged the same.</summary>
     public const int EntryBytes = 14 * 1024;
@@ -138,7 +137,9 @@ public sealed class ProposerCache(ClusterContext cluster, Replica own, long capa
     }
 
     private ActiveKey ActiveKeyOf(Key key) =>
-        _activeKeys.TryGetValue(key, out var activeKey) ? activeKey : _activeKeys[key] = new(key, cluster, own, this);
+        _activeKeys.TryGetValue(key, out var activeKey)
+            ? activeKey
+            : _activeKeys[key] = new(key, replicas, newProposer, this);
 
     private void Keep(ActiveKey activeKey)
     {

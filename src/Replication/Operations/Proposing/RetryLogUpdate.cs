@@ -1,4 +1,5 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Reads;
 
@@ -8,7 +9,10 @@ namespace OrleansKv.Replication.Operations.Proposing;
 /// One refresh of this node's copy of the retry log. It also writes any retries, or the last clear, that the log does
 /// not record yet (rules R104, R106 and R124).
 /// </summary>
-internal sealed class RetryLogUpdate(ClusterContext cluster, RetryLogCopy.Need need)
+internal sealed class RetryLogUpdate(
+    ReplicaSet replicas, OperationClock clock, StoreTime storeTime, ClockWait clockWait, ClockAgreement agreement,
+    Refusals refusals, OperationIdAllocator ids, QuorumReader quorumReader, ProposerFactory proposerFactory,
+    RetryLogCopy retryLog, RetryLogCopy.Need need)
 {
     /// <summary>
     /// How many quorum reads of a retry log key are tried before reading it by a proposal, which would preempt the
@@ -22,7 +26,7 @@ internal sealed class RetryLogUpdate(ClusterContext cluster, RetryLogCopy.Need n
     /// </summary>
     private static readonly TimeSpan SegmentLife = TimeSpan.FromMilliseconds(RetryNote.Window + 1000);
 
-    private readonly Deadline _deadline = cluster.Clock.Deadline;
+    private readonly Deadline _deadline = clock.Deadline;
 
     /// <summary>
     /// The retry log's newest segment as of this update's last write, which shows whether a new head was begun since;
@@ -37,14 +41,14 @@ internal sealed class RetryLogUpdate(ClusterContext cluster, RetryLogCopy.Need n
         while (await ReadAsync() is { } log)
         {
             // A full disk rejects changes other than deletes, so recording their retries would only use up its reserve.
-            var retries = need.Changes.Where(change => change.IsDelete || cluster.Refusals.NoRoom is null).ToArray();
+            var retries = need.Changes.Where(change => change.IsDelete || refusals.NoRoom is null).ToArray();
             if (HasRightClear(log) && !retries.Any(log.Lacks)) return log;
-            if (cluster.Clock.IsPast(_deadline)) break;
+            if (clock.IsPast(_deadline)) break;
             // Once a majority has entered the new clear epoch, no retry can be applied in an older one. So the log's
             // next version lists all retries that were applied before the clear (rule R106).
-            if (log.Version.Epoch < need.Epoch && !await Majority.InstallAsync(cluster, need.Epoch)) break;
-            if (await cluster.WaitForClocksAsync(_deadline) is not { } latest) break;
-            var notes = log.NotesFor(retries, cluster.RetryLog.ExpiryTime, latest);
+            if (log.Version.Epoch < need.Epoch && !await Majority.InstallAsync(replicas, need.Epoch)) break;
+            if (await clockWait.UntilKnownAsync(_deadline) is not { } latest) break;
+            var notes = log.NotesFor(retries, retryLog.ExpiryTime, latest);
             if (notes.Count == 0 && HasRightClear(log)) return log;
             var result = await WriteAsync(log.Head, notes, ClearedBy(log, latest));
             if (result is not (Outcome.Committed or Outcome.ConditionFailed or Outcome.TooLong
@@ -57,13 +61,13 @@ internal sealed class RetryLogUpdate(ClusterContext cluster, RetryLogCopy.Need n
     /// Whether the retry log records the last clear, with a timestamp that needs no correction for a fast clock.
     /// </summary>
     private bool HasRightClear(RetryLog log) =>
-        log.Version.Epoch >= need.Epoch && cluster.Agreement.CorrectionOf(log.Version.ClearedBy.Milliseconds) is null;
+        log.Version.Epoch >= need.Epoch && agreement.CorrectionOf(log.Version.ClearedBy.Milliseconds) is null;
 
     /// <summary>Computes the time of the last clear, to be recorded in the next version of the log.</summary>
     private long ClearedBy(RetryLog log, long latest)
     {
         var recorded = log.Version.ClearedBy.Milliseconds;
-        if (log.Version.Epoch >= need.Epoch) return cluster.Agreement.CorrectionOf(recorded) ?? recorded;
+        if (log.Version.Epoch >= need.Epoch) return agreement.CorrectionOf(recorded) ?? recorded;
         // A clear removes the operation ids of the logged retries. Even after a clock jump backward, it must not appear
         // to precede their first attempts (rule R150).
         return Math.Max(latest, Math.Max(recorded, log.LatestDate));
@@ -82,7 +86,7 @@ internal sealed class RetryLogUpdate(ClusterContext cluster, RetryLogCopy.Need n
         if (head.IsSegmented && isCurrent && !isLong)
             return await ChangeAsync(
                 RetryLogPage.Key,
-                new(cluster.Ids.Next(), RetryLogPage.EncodeForAppend(notes), Condition.Exists)
+                new(ids.Next(), RetryLogPage.EncodeForAppend(notes), Condition.Exists)
                 {
                     Kind = ChangeKind.Append,
                 });
@@ -95,16 +99,19 @@ internal sealed class RetryLogUpdate(ClusterContext cluster, RetryLogCopy.Need n
 
     private Task<Outcome> KeepAsSegmentAsync(RetryLogPage head) => ChangeAsync(
         RetryLogPage.SegmentKey(head.Version.Revision),
-        Change.Set(cluster.Ids.Next(), head.Value!) with { TimeToLive = SegmentLife, Options = ChangeOptions.Bulk });
+        Change.Set(ids.Next(), head.Value!) with { TimeToLive = SegmentLife, Options = ChangeOptions.Bulk });
 
     private Task<Outcome> ReplaceAsync(RetryLogPage head, Value next) =>
-        ChangeAsync(RetryLogPage.Key, Change.Set(cluster.Ids.Next(), next, head.Unchanged));
+        ChangeAsync(RetryLogPage.Key, Change.Set(ids.Next(), next, head.Unchanged));
 
     private async Task<Outcome> ChangeAsync(Key key, Change change)
     {
         if (need.Route is { } route) return await route(key, change, _deadline);
-        using var proposer = new KeyProposer(key, cluster);
-        return await new KeyOperations(cluster, proposer).ChangeAsync(key, change, _deadline);
+        if (await clockWait.UntilKnownAsync(_deadline) is not { } now) return Refusals.ClocksUnknown;
+
+        // The log's keys have no watchers and no history, so a write may replace an expired segment directly.
+        var attempt = new ChangeAttempt(change.ExpiringFrom(new(now))) { LastSentBy = new(now) };
+        return (await proposerFactory.ProposeOnceAsync(key, attempt, _deadline)).Result;
     }
 
     /// <summary>
@@ -114,8 +121,8 @@ internal sealed class RetryLogUpdate(ClusterContext cluster, RetryLogCopy.Need n
     /// </summary>
     private async Task<RetryLog?> ReadAsync()
     {
-        var began = cluster.Clock.Now;
-        var log = cluster.RetryLog.Last;
+        var began = clock.Now;
+        var log = retryLog.Last;
         if (await ChosenAsync(RetryLogPage.Key, _deadline) is not { } read) return null;
         var pages = new Stack<RetryLogPage>([RetryLogPage.Of(read.Entry?.Value, read.Entry?.Revision ?? 0)]);
         while (pages.Peek().Previous is var revision && revision > log.Version.Revision)
@@ -124,8 +131,8 @@ internal sealed class RetryLogUpdate(ClusterContext cluster, RetryLogCopy.Need n
             if (segment.Entry?.Value is not { } value) break;
             pages.Push(RetryLogPage.Of(value, revision));
         }
-        foreach (var page in pages) log = log.After(page, cluster.RetryLog.ExpiryTime, cluster.StoreTime.Median.Latest);
-        cluster.RetryLog.Keep(log, began);
+        foreach (var page in pages) log = log.After(page, retryLog.ExpiryTime, storeTime.Median.Latest);
+        retryLog.Keep(log, began);
         return log;
     }
 
@@ -133,17 +140,17 @@ internal sealed class RetryLogUpdate(ClusterContext cluster, RetryLogCopy.Need n
     /// Reads a segment. It has only one possible value, so a copy in this node's replica needs no majority.
     /// </summary>
     private async Task<ProvenEntry?> SegmentAsync(Key key) =>
-        await cluster.Replicas.Links[0].AskAsync(new Request.Read(key, ClearEpochs.OfSystemKeys, Ballot.None), cluster)
+        await replicas.Links[0].AskAsync(new Request.Read(key, ClearEpochs.OfSystemKeys, Ballot.None), replicas)
             is Reply.ReadAnswer { Entry: { IsTombstone: false } own }
             ? new(own)
-            : await ChosenAsync(key, cluster.Clock.Deadline);
+            : await ChosenAsync(key, clock.Deadline);
 
     private async Task<ProvenEntry?> ChosenAsync(Key key, Deadline deadline)
     {
-        for (var reads = 1; reads < PlainReads && !cluster.Clock.IsPast(deadline); reads++)
-            if (await QuorumRead.RunAsync(cluster, key, deadline) is { } proven)
+        for (var reads = 1; reads < PlainReads && !clock.IsPast(deadline); reads++)
+            if (await quorumReader.ReadAsync(key, deadline) is { } proven)
                 return proven;
-        using var proposer = new KeyProposer(key, cluster);
-        return await new KeyOperations(cluster, proposer).ChosenAsync(key, deadline);
+        return await quorumReader.ReadAsync(key, deadline)
+            ?? (await proposerFactory.ProposeOnceAsync(key, null, deadline)).Proven;
     }
 }

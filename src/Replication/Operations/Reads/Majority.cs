@@ -14,15 +14,15 @@ internal static class Majority
     /// The answers of a quorum; null if none is possible, time runs out, or the request is for another configuration.
     /// </returns>
     public static async Task<IReadOnlyList<T>?> AskAsync<T>(
-        ClusterContext cluster, PeerRequest request, Func<PeerReply, T?> pick, Deadline deadline, T? own = null)
-        where T : class => (await AskEachAsync(cluster, request, pick, deadline, own))?.Select(a => a.Answer).ToList();
+        ReplicaSet replicas, PeerRequest request, Func<PeerReply, T?> pick, Deadline deadline, T? own = null)
+        where T : class => (await AskEachAsync(replicas, request, pick, deadline, own))?.Select(a => a.Answer).ToList();
 
     /// <summary><see cref="AskAsync"/>, with the node of each answer.</summary>
     public static async Task<IReadOnlyList<(NodeId From, T Answer)>?> AskEachAsync<T>(
-        ClusterContext cluster, PeerRequest request, Func<PeerReply, T?> pick, Deadline deadline, T? own = null)
+        ReplicaSet replicas, PeerRequest request, Func<PeerReply, T?> pick, Deadline deadline, T? own = null)
         where T : class
     {
-        var quorum = cluster.Replicas.Quorum;
+        var quorum = replicas.Quorum;
 
         // Answers from one configuration must not be counted by the voters of another (rule R45).
         if (quorum.ConfigurationEpoch != request.ConfigurationEpoch) return null;
@@ -30,10 +30,11 @@ internal static class Majority
         var gate = new Lock();
         var tally = new Tally(quorum);
         var answers = new List<(NodeId, T)>();
-        var wait = TimeSpan.FromMilliseconds(Math.Max(1, cluster.Clock.Until(deadline)));
-        using var limit = cluster.Time.CreateTimer(_ => done.TrySetResult(false), null, wait, Timeout.InfiniteTimeSpan);
-        foreach (var link in cluster.Replicas.LinksOf(quorum))
-            if (own is not null && link.Node == cluster.Self) TallyReply(link.Node, own);
+        var wait = TimeSpan.FromMilliseconds(Math.Max(1, replicas.Clock.Until(deadline)));
+        using var limit = replicas.Clock.Time.CreateTimer(
+            _ => done.TrySetResult(false), null, wait, Timeout.InfiniteTimeSpan);
+        foreach (var link in replicas.LinksOf(quorum))
+            if (own is not null && link.Node == replicas.Self) TallyReply(link.Node, own);
             else link.Send(request, reply => TallyReply(link.Node, pick(reply)));
         var isWon = await done.Task;
         lock (gate)
@@ -60,10 +61,10 @@ internal static class Majority
     /// Moves the replicas to a clear epoch, and returns whether a majority is in that epoch or a later one. This
     /// completes a clear before any response reveals it, even if the node that started it is down.
     /// </summary>
-    public static async Task<bool> InstallAsync(ClusterContext cluster, long epoch)
+    public static async Task<bool> InstallAsync(ReplicaSet replicas, long epoch)
     {
-        var install = cluster.Replicas.Ask(new Request.InstallEpoch(epoch));
-        return await AskAsync(cluster, install, Answer, cluster.Clock.RoundEnd) is not null;
+        var install = replicas.Ask(new Request.InstallEpoch(epoch));
+        return await AskAsync(replicas, install, Answer, replicas.Clock.RoundEnd) is not null;
 
         static PeerReply? Answer(PeerReply reply) =>
             reply is PeerReply.Protocol { Reply: Reply.CurrentEpoch or Reply.StaleEpoch } ? reply : null;

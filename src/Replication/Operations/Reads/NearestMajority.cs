@@ -11,7 +11,7 @@ namespace OrleansKv.Replication.Operations.Reads;
 /// <param name="first">The request to the peers that are asked first.</param>
 /// <param name="full">The request to this replica and to further peers. Every quorum includes one of them.</param>
 /// <param name="patience">Milliseconds to wait before asking the other peers too.</param>
-internal sealed class NearestMajority<T>(ClusterContext cluster, PeerRequest first, PeerRequest full, int patience)
+internal sealed class NearestMajority<T>(ReplicaSet replicas, PeerRequest first, PeerRequest full, int patience)
     : IDisposable
     where T : PeerReply
 {
@@ -20,24 +20,24 @@ internal sealed class NearestMajority<T>(ClusterContext cluster, PeerRequest fir
 
     /// <summary>The answers so far. Also the lock for the fields below.</summary>
     private readonly List<(NodeId From, T Answer)> _answers = [];
-    private NodeSet _asked = NodeSet.Of(cluster.Self);
-    private NodeSet _answered = NodeSet.Of(cluster.Self);
+    private NodeSet _asked = NodeSet.Of(replicas.Self);
+    private NodeSet _answered = NodeSet.Of(replicas.Self);
     private NodeSet _failed;
     private bool _isDisposed;
 
-    public Quorum Quorum { get; } = cluster.Replicas.Quorum;
+    public Quorum Quorum { get; } = replicas.Quorum;
 
     /// <summary>Asks the smallest majority, and the other voters if that one fails or is late.</summary>
     /// <returns>This replica's answer comes first. Null if no majority answers in time.</returns>
     public async Task<(NodeId From, T Answer)[]?> AskAsync()
     {
-        var turn = (int)(cluster.Clock.Now / 1000 % 64); // the peers share the load
-        if (cluster.Replicas.SmallestQuorum(Quorum, _ => true, turn) is not { } nearest) return null;
+        var turn = (int)(replicas.Clock.Now / 1000 % 64); // the peers share the load
+        if (replicas.SmallestQuorum(Quorum, _ => true, turn) is not { } nearest) return null;
         using var hedge = After(patience, AskOthersIfNeeded);
-        using var limit = After(cluster.Timing.Round, () => _majority.TrySetResult(false));
+        using var limit = After(replicas.Clock.Timing.Round, () => _majority.TrySetResult(false));
         Ask(nearest, first);
-        if (await cluster.Replicas.Links[0].AskAsync(InConfiguration(full), cluster) is not T own) return null;
-        lock (_answers) _answers.Insert(0, (cluster.Self, own));
+        if (await replicas.Links[0].AskAsync(InConfiguration(full), replicas) is not T own) return null;
+        lock (_answers) _answers.Insert(0, (replicas.Self, own));
         if (nearest.Count > 1 && !await _majority.Task) return null;
         lock (_answers) return [.. _answers];
     }
@@ -46,8 +46,8 @@ internal sealed class NearestMajority<T>(ClusterContext cluster, PeerRequest fir
     /// <returns>The earlier answers, plus those that the other voters sent in time.</returns>
     public async Task<(NodeId From, T Answer)[]> AskAllAsync()
     {
-        using var limit = After(cluster.Timing.Round / 4, () => _all.TrySetResult());
-        foreach (var slow in cluster.Replicas.Avoided.ToArray()) Skip(slow);
+        using var limit = After(replicas.Clock.Timing.Round / 4, () => _all.TrySetResult());
+        foreach (var slow in replicas.Avoided.ToArray()) Skip(slow);
         Ask(Quorum.Members, full);
         if (Quorum.Members.Count > 1) await _all.Task;
         lock (_answers) return [.. _answers];
@@ -77,7 +77,7 @@ internal sealed class NearestMajority<T>(ClusterContext cluster, PeerRequest fir
 
     private void Ask(NodeSet nodes, PeerRequest request)
     {
-        foreach (var link in cluster.Replicas.LinksOf(Quorum))
+        foreach (var link in replicas.LinksOf(Quorum))
         {
             lock (_answers)
             {
@@ -105,6 +105,6 @@ internal sealed class NearestMajority<T>(ClusterContext cluster, PeerRequest fir
     private PeerRequest InConfiguration(PeerRequest request) =>
         request with { ConfigurationEpoch = Quorum.ConfigurationEpoch };
 
-    private ITimer After(int milliseconds, Action action) => cluster.Time.CreateTimer(
+    private ITimer After(int milliseconds, Action action) => replicas.Clock.Time.CreateTimer(
         _ => action(), null, TimeSpan.FromMilliseconds(milliseconds), Timeout.InfiniteTimeSpan);
 }

@@ -21,7 +21,9 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
     /// </summary>
     private static readonly Reply.Unreachable Avoided = new("The replica is much slower than the others.");
 
-    private readonly ClusterContext _cluster;
+    private readonly ReplicaSet _replicas;
+    private readonly OperationClock _clock;
+    private readonly RoundCounts _rounds;
     private readonly Key _key;
     private readonly Quorum _quorum;
     private readonly Deadline _deadline;
@@ -47,22 +49,24 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
     /// <summary>Receives the result. Null once the read has ended.</summary>
     private TaskCompletionSource<ProvenEntry?>? _done;
 
-    private QuorumRead(ClusterContext cluster, Key key, Deadline deadline, TaskCompletionSource<ProvenEntry?> done)
+    /// <param name="epoch">The clear epoch in which the key is read.</param>
+    public QuorumRead(
+        ReplicaSet replicas, OperationClock clock, RoundCounts rounds, Key key, long epoch, Deadline deadline,
+        TaskCompletionSource<ProvenEntry?> done)
     {
-        _cluster = cluster;
+        _replicas = replicas;
+        _clock = clock;
+        _rounds = rounds;
         _key = key;
+        Epoch = epoch;
         _deadline = deadline;
         _done = done;
-        _quorum = cluster.Replicas.Quorum;
-        _roundEnd = deadline.NotAfter(cluster.Clock.RoundEnd); // a longer read leaves no time to propose
+        _quorum = replicas.Quorum;
+        _roundEnd = deadline.NotAfter(clock.RoundEnd); // a longer read leaves no time to propose
         _tally = new(_quorum);
-
-        // Without a vote, this disk's clear epoch may be one that the voters never had, and older releases would adopt
-        // it. Such a read starts from the first epoch, and learns the current one from the refusals (rule R172).
-        Epoch = ClearEpochs.Of(key, cluster.Node.HasVote ? cluster.Terms.Epoch : ReplicaState.Initial.Epoch);
     }
 
-    public long Epoch { get; private init; }
+    public long Epoch { get; }
 
     public long ConfigurationEpoch => _quorum.ConfigurationEpoch;
 
@@ -71,7 +75,7 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
     /// <summary>
     /// The memory budget for the value; null: no limit. If the value does not fit, the read ends without a result.
     /// </summary>
-    private HeldValues? Held { get; init; }
+    public HeldValues? Held { get; init; }
 
     private int Turn { get; init; } = 1;
 
@@ -80,51 +84,42 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
     /// </summary>
     private int FirstAsked => _quorum.IsJoint ? int.MaxValue : _quorum.Fewest;
 
-    /// <summary>Reads the chosen entry of a key from a majority.</summary>
+    /// <summary>Asks the first replicas.</summary>
     /// <param name="owner">Another node, whose grain is to answer if it is active; null: a plain read.</param>
-    /// <returns>Null if the answers prove nothing: use the key's proposer.</returns>
-    public static Task<ProvenEntry?> RunAsync(
-        ClusterContext cluster, Key key, Deadline deadline, NodeId? owner = null, HeldValues? held = null)
+    public void Start(NodeId? owner)
     {
-        var done = NewResult();
-        new QuorumRead(cluster, key, deadline, done) { _owner = owner, Held = held }.Start();
-        return done.Task;
+        _owner = owner;
+        Ask(FirstAsked);
+        StartTimer();
     }
 
-    /// <summary>
-    /// Creates a read for the caller to pass to the key's grain on this node. Peers are asked after the grain answers.
-    /// </summary>
-    public static (IGrainRead Read, Task<ProvenEntry?> Result) ForOwnGrain(
-        ClusterContext cluster, Key key, Deadline deadline, HeldValues? held)
+    /// <summary>Waits for the key's grain on this node to answer. Peers are asked after that.</summary>
+    public void AwaitOwnGrain()
     {
-        var done = NewResult();
-        var read = new QuorumRead(cluster, key, deadline, done) { _owner = cluster.Self, _open = 1, Held = held };
-        read.StartTimer();
-        return (read, done.Task);
+        _owner = _replicas.Self;
+        _open = 1;
+        StartTimer();
     }
 
     public void Receive(NodeId from, Reply reply)
     {
         if (TallyReply(from, reply, null, isOfGrain: false)) return;
-        if (from == _cluster.Self && TakeDeferred() is > 0 and var peers) Ask(peers);
+        if (from == _replicas.Self && TakeDeferred() is > 0 and var peers) Ask(peers);
         EndRequest();
     }
 
     /// <summary>Counts the local grain's answer, and asks the peers. The grain asks its proposer meanwhile.</summary>
     bool IGrainRead.NeedsTerm(Reply.ReadAnswer seen)
     {
-        if (TallyReply(_cluster.Self, seen, null, isOfGrain: true)) return false;
+        if (TallyReply(_replicas.Self, seen, null, isOfGrain: true)) return false;
         Ask(FirstAsked - 1);
         return true;
     }
 
     void IGrainRead.Take(Reply seen, ChosenEntry? chosen)
     {
-        if (!TallyReply(_cluster.Self, seen, chosen, isOfGrain: true)) EndRequest();
+        if (!TallyReply(_replicas.Self, seen, chosen, isOfGrain: true)) EndRequest();
     }
-
-    private static TaskCompletionSource<ProvenEntry?> NewResult() =>
-        new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     private void ReceiveFromOwner(NodeId owner, PeerReply reply)
     {
@@ -153,24 +148,18 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
         return true;
     }
 
-    private void Start()
-    {
-        Ask(FirstAsked);
-        StartTimer();
-    }
-
     private void StartTimer()
     {
         lock (_tally)
             if (!_isOver)
-                _timer = _cluster.Time.CreateTimer(
-                    static read => ((QuorumRead)read!).OnTimer(), this, Wait(_cluster.Timing.Hedge),
+                _timer = _clock.Time.CreateTimer(
+                    static read => ((QuorumRead)read!).OnTimer(), this, Wait(_clock.Timing.Hedge),
                     Timeout.InfiniteTimeSpan);
     }
 
     /// <summary>Limits a timer's delay to the end of the round, and to at least one millisecond.</summary>
     private TimeSpan Wait(long milliseconds) =>
-        TimeSpan.FromMilliseconds(Math.Max(1, Math.Min(milliseconds, _cluster.Clock.Until(_roundEnd))));
+        TimeSpan.FromMilliseconds(Math.Max(1, Math.Min(milliseconds, _clock.Until(_roundEnd))));
 
     /// <summary>
     /// Ends a read that has timed out, or asks all remaining replicas. If the owner's grain has not answered, its
@@ -182,7 +171,7 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
         lock (_tally)
         {
             if (_isOver) return;
-            isLate = _isOver = _cluster.Clock.IsPast(_roundEnd);
+            isLate = _isOver = _clock.IsPast(_roundEnd);
             if (!isLate) _timer?.Change(Wait(long.MaxValue), Timeout.InfiniteTimeSpan);
             if (_owner is { } owner && !_isByGrain)
             {
@@ -212,16 +201,16 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
                 isOwner = link.Node == _owner;
                 asked = new(_key, Epoch, _tally.Known) { WithPromise = _owner is not null && !isOwner };
             }
-            if (_cluster.Replicas.Avoids(link)) Receive(link.Node, Avoided);
+            if (_replicas.Avoids(link)) Receive(link.Node, Avoided);
             else if (isOwner) AskOwner(link, asked);
             else link.Send(new(asked) { ConfigurationEpoch = ConfigurationEpoch, Trace = Trace }, this);
-            if (link.Node == _cluster.Self && TryDefer(count - 1))
+            if (link.Node == _replicas.Self && TryDefer(count - 1))
             {
                 asked = null; // the round is counted when the peers are asked
                 break;
             }
         }
-        if (asked is not null) _cluster.Rounds.Count(asked);
+        if (asked is not null) _rounds.Count(asked);
         EndRequest();
     }
 
@@ -263,11 +252,11 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
         var turn = _key.Text[^1] + _key.Text.Length;
         IReplicaLink? next = null;
         var lowest = int.MaxValue;
-        foreach (var link in _cluster.Replicas.LinksOf(_quorum))
+        foreach (var link in _replicas.LinksOf(_quorum))
         {
             if (!(_quorum.Members - _asked).Contains(link.Node)) continue;
-            if (link.Node == _cluster.Self || link.Node == _owner) return link;
-            var tier = !link.IsReachable ? 2 : _cluster.Replicas.Slow.Contains(link.Node) ? 1 : 0;
+            if (link.Node == _replicas.Self || link.Node == _owner) return link;
+            var tier = !link.IsReachable ? 2 : _replicas.Slow.Contains(link.Node) ? 1 : 0;
             var rank = (tier * turns) + ((link.Node.Number + turn) % turns);
             if (rank < lowest)
             {
@@ -305,12 +294,11 @@ internal sealed class QuorumRead : IReplyReceiver, IGrainRead
         if (_tally.Verdict == ReadVerdict.Chosen) done.SetResult(new(entry) { Epoch = Epoch, IsByGrain = _isByGrain });
         else if (_tally.StaleEpoch <= Epoch || Turn == MaxEpochs) done.SetResult(null);
         else
-            new QuorumRead(_cluster, _key, _deadline, done)
+            new QuorumRead(_replicas, _clock, _rounds, _key, _tally.StaleEpoch, _deadline, done)
             {
-                Epoch = _tally.StaleEpoch,
                 Turn = Turn + 1,
                 Held = Held,
                 Trace = Trace,
-            }.Start();
+            }.Start(owner: null);
     }
 }

@@ -1,4 +1,5 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
@@ -16,7 +17,7 @@ namespace OrleansKv.Replication.Operations.Reads;
 /// over the rows and floors of a majority is enough. This replica knows its own maximum. From a peer, it needs only the
 /// floor and the rows that catch-up has not examined (rule R31).
 /// </remarks>
-internal sealed class RevisionSurvey(ClusterContext cluster, Replica replica)
+internal sealed class RevisionSurvey(INodeState role, ReplicaSet replicas, OperationClock clock, Replica replica)
 {
     /// <summary>Entries fetched in parallel; each may have 1 MiB.</summary>
     private const int Parallel = 16;
@@ -27,22 +28,22 @@ internal sealed class RevisionSurvey(ClusterContext cluster, Replica replica)
     /// <returns>The floor; null if no majority answered within the operation timeout.</returns>
     public async Task<long?> RunAsync(CancellationToken cancellation)
     {
-        for (var deadline = cluster.Clock.Deadline; !cluster.Clock.IsPast(deadline) && cluster.Node.HasVote;)
+        for (var deadline = clock.Deadline; !clock.IsPast(deadline) && role.HasVote;)
         {
             if (await TryAsync(deadline).WaitAsync(cancellation) is { } highest) return highest;
-            await cluster.Clock.PauseAsync(RetryPause, cancellation);
+            await clock.PauseAsync(RetryPause, cancellation);
         }
         return null;
     }
 
     private async Task<long?> TryAsync(Deadline deadline)
     {
-        var quorum = cluster.Replicas.Quorum;
+        var quorum = replicas.Quorum;
         var highest = 0L;
-        var heard = NodeSet.Of(cluster.Self);
-        var peers = cluster.Replicas.LinksOf(quorum).Skip(1).Where(link => link.IsVoting);
+        var heard = NodeSet.Of(replicas.Self);
+        var peers = replicas.LinksOf(quorum).Skip(1).Where(link => link.IsVoting);
         // A new disk comes last, because all its rows would be read.
-        foreach (var peer in peers.OrderBy(link => Examined(link) == 0).ThenBy(cluster.Replicas.Avoids))
+        foreach (var peer in peers.OrderBy(link => Examined(link) == 0).ThenBy(replicas.Avoids))
             if (!quorum.IsMet(heard) && await OfPeerAsync(peer, quorum.ConfigurationEpoch, deadline) is { } revision)
             {
                 highest = Math.Max(highest, revision);
@@ -62,14 +63,14 @@ internal sealed class RevisionSurvey(ClusterContext cluster, Replica replica)
         var since = Examined(peer);
         if (await PointAsync(peer) is not { HasErasedCleared: true } before || before.Epoch < store.State.Epoch)
             return null;
-        for (var highest = 0L; !cluster.Clock.IsPast(deadline);)
+        for (var highest = 0L; !clock.IsPast(deadline);)
         {
             var ask = new PeerRequest.Changes(since, Limits.PageKeys) { ConfigurationEpoch = configuration };
-            if (await peer.AskAsync(ask, cluster) is not PeerReply.Changes(var page)) return null;
+            if (await peer.AskAsync(ask, replicas) is not PeerReply.Changes(var page)) return null;
             foreach (var chunk in page.Where(changed => IsMissing(changed, before.Epoch)).Chunk(Parallel))
             {
                 var revisions = await Task.WhenAll(chunk.Select(row => RevisionAsync(peer, row.Key, before.Epoch)));
-                if (revisions.Contains(null) || cluster.Clock.IsPast(deadline)) return null;
+                if (revisions.Contains(null) || clock.IsPast(deadline)) return null;
                 highest = Math.Max(highest, revisions.Max() ?? 0);
             }
             // Continue until a page is not full, because a key that changes meanwhile moves to the end.
@@ -92,11 +93,11 @@ internal sealed class RevisionSurvey(ClusterContext cluster, Replica replica)
     }
 
     private async Task<long?> RevisionAsync(IReplicaLink peer, Key key, long clearEpoch) =>
-        await peer.AskAsync(new Request.Read(key, ClearEpochs.Of(key, clearEpoch), Ballot.None), cluster)
+        await peer.AskAsync(new Request.Read(key, ClearEpochs.Of(key, clearEpoch), Ballot.None), replicas)
             is Reply.ReadAnswer answer
             ? answer.Entry?.HighestRevision ?? 0
             : null;
 
     private async Task<PeerReply.CopyPoint?> PointAsync(IReplicaLink peer) =>
-        await peer.AskAsync(PeerRequest.AskCopyPoint.Instance, cluster) as PeerReply.CopyPoint;
+        await peer.AskAsync(PeerRequest.AskCopyPoint.Instance, replicas) as PeerReply.CopyPoint;
 }

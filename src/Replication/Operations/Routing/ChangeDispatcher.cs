@@ -1,4 +1,6 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Clocks;
+using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Proposing;
 
@@ -10,7 +12,10 @@ namespace OrleansKv.Replication.Operations.Routing;
 /// the key to a term above the fence, looks for the change's id, and dispatches again only if the change was not
 /// applied.
 /// </summary>
-internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners, OwnerClient ownerClient)
+internal sealed class ChangeDispatcher(
+    INodeState role, ReplicaSet replicas, ITermSource terms, OperationClock clock, StoreTime storeTime,
+    RetryDates retryDates, EarlierAttempts earlierAttempts, KeyOwners owners, OwnerClient ownerClient,
+    RetryGuard retries)
 {
     /// <summary>
     /// How far a fence lies above the highest ballot counter that a proposer has reported. A smaller margin would be
@@ -26,7 +31,8 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
     /// The highest ballot counter that a proposer has reported. Races are harmless: any value gives a safe fence.
     /// </summary>
     private long _counter;
-    private ChangeRoute? _route;
+    /// <summary><see cref="RunAsync"/> as a delegate.</summary>
+    public ChangeRoute Route => field ??= RunAsync;
 
     /// <summary>Dispatches a change until it has an outcome, or its time is up.</summary>
     /// <param name="deadline">No dispatch begins after it; one more round may be spent on the outcome.</param>
@@ -34,23 +40,23 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
     {
         // A retry is recorded in the retry log before it is applied, so that a delayed first attempt is recognized
         // (rule R104). If that fails, as it may at a non-voter, the node that proposes the change tries again.
-        if (change.IsRetry && !key.IsClusterMetadata) await NoteAsync([change], deadline);
+        if (change.IsRetry && !key.IsClusterMetadata) await retries.NoteAsync([change], Route, deadline);
         // Recheck the time of the first attempt: a node that was cut off may only now have learned of a clock jump
         // (rule R148).
-        change = cluster.RetryLog.WithoutDoubtfulDate(change);
-        var epoch = ClearEpochs.Of(key, cluster.Terms.Epoch);
+        change = retryDates.WithoutDoubtfulDate(change);
+        var epoch = ClearEpochs.Of(key, terms.Epoch);
         var failed = default(NodeSet);
         while (true)
         {
             var owner = owners.OwnerOf(key, failed);
-            var sentAt = cluster.Clock.Now;
+            var sentAt = clock.Now;
             var fence = NewFence(epoch);
             var result = await ownerClient.ChangeAsync(owner, key, new Dispatch(change, fence), deadline);
             // If a proposer of this node has found no majority in time, more rounds would not either.
-            var isOutOfTime = cluster.Clock.IsPast(deadline) && owner == cluster.Self;
+            var isOutOfTime = clock.IsPast(deadline) && owner == replicas.Self;
             // An owner that has been silent until the deadline would not answer an outcome lookup in the one remaining
             // round.
-            if (cluster.Clock.IsPast(deadline) && result is Outcome.Unknown { Cause: Cause.OwnerSilent })
+            if (clock.IsPast(deadline) && result is Outcome.Unknown { Cause: Cause.OwnerSilent })
                 failed = failed.With(owner);
 
             // The dispatch may have been applied, or may still be. Sending another now could apply the change twice.
@@ -61,21 +67,13 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
             // be (rule R68).
             if (result is not Outcome.Fenced report) return result;
             Volatile.Write(ref _counter, Math.Max(Volatile.Read(ref _counter), report.Counter));
-            if (cluster.Clock.IsPast(deadline)) return new Outcome.NotApplied(Refusals.NoAnswer);
+            if (clock.IsPast(deadline)) return new Outcome.NotApplied(Refusals.NoAnswer);
             epoch = report.Epoch;
         }
     }
 
-    /// <summary>
-    /// Records the retries among the changes in the retry log, through the owner of the log's key (rule R124). Each
-    /// change's proposer would record its retry too, but in competition with the proposers of other nodes.
-    /// </summary>
-    /// <returns>The log, which lacks the retries that found no room; null if no majority answered in time.</returns>
-    public ValueTask<RetryLog?> NoteAsync(ReadOnlySpan<Change> changes, Deadline deadline) =>
-        cluster.GetRetryLogAsync(changes, [], deadline, _route ??= RunAsync);
-
     private Fence NewFence(long epoch) =>
-        new(Volatile.Read(ref _counter) + Reach, epoch, new(Math.Max(1, cluster.StoreTime.Median.Earliest)));
+        new(Volatile.Read(ref _counter) + Reach, epoch, new(Math.Max(1, storeTime.Median.Earliest)));
 
     /// <summary>
     /// Whether <see cref="CloseFenceAsync"/> may resolve an unknown outcome. Closing the fence shows only what became
@@ -112,14 +110,15 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
 
         // If the retry log lists this change, the unknown outcome may concern another attempt, which this fence does
         // not cover.
-        if (lost.Unknown.IsForgotten && await MayBeNotedAsync(lost.Change, deadline)) return (lost.Unknown, failed);
+        if (lost.Unknown.IsForgotten && await retries.MayBeNotedAsync(lost.Change, deadline))
+            return (lost.Unknown, failed);
         // A proposer that reports "forgotten" will not propose the dispatch again, so the lookup can use any term.
         var closing = fence with { Counter = lost.Unknown.IsForgotten ? 0 : fence.Counter };
         var lookup = new OutcomeLookup(lost.Change.Id, lost.Change.Fingerprint, closing);
 
         // A known outcome is worth one round beyond the deadline, but only while a majority is reachable.
-        var end = deadline.NotBefore(cluster.Clock.RoundEnd);
-        while (!cluster.Clock.IsPast(cluster.Replicas.ReachesMajority ? end : deadline) && !cluster.Node.IsOutside)
+        var end = deadline.NotBefore(clock.RoundEnd);
+        while (!clock.IsPast(replicas.ReachesMajority ? end : deadline) && !role.IsOutside)
         {
             var owner = owners.OwnerOf(lost.Key, failed);
             var answer = await ownerClient.ChangeAsync(owner, lost.Key, lookup, end);
@@ -135,8 +134,8 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
             }
 
             // The lookup failed. Any node can close the fence, so the next owner is asked.
-            if (owner != cluster.Self) failed = failed.With(owner);
-            else await cluster.Clock.PauseAsync(Pause, CancellationToken.None);
+            if (owner != replicas.Self) failed = failed.With(owner);
+            else await clock.PauseAsync(Pause, CancellationToken.None);
         }
         return (lost.Unknown, failed);
     }
@@ -150,25 +149,18 @@ internal sealed class ChangeDispatcher(ClusterContext cluster, KeyOwners owners,
         // A clear removes all operation ids of a key. So does erasing its tombstone, which is possible after the grace
         // period.
         if (report.Epoch != fence.Epoch) return Outcome.Forgotten;
-        if (cluster.Clock.Now - lost.SentAt >= cluster.Timing.Grace) return lost.Unknown;
+        if (clock.Now - lost.SentAt >= clock.Timing.Grace) return lost.Unknown;
         // If the clocks jumped meanwhile, a node that has not noticed may have mistaken the id's timestamp for a future
         // one, and lowered it. The search must then go all the way back (rule R151).
-        if (cluster.RetryLog.MayHaveStepped(cluster.Clock.Now - lost.SentAt))
+        if (retryDates.MayHaveStepped(clock.Now - lost.SentAt))
             fence = fence with { Mark = Change.SentLongAgo };
         var query = new IdQuery(lost.Key, lost.Change.Id, lost.Change.Fingerprint, fence.Mark, report.Horizon);
-        var (result, horizon) = await EarlierAttempts.RecallAsync(cluster, query, deadline);
+        var (result, horizon) = await earlierAttempts.RecallAsync(query, deadline);
 
         // "Not applied" is certain only if the search covered every id back to the time in the fence. Otherwise the id
         // could be among those that are lost.
         return result ?? (horizon.Covers(fence.Mark) ? report : Outcome.Forgotten);
     }
-
-    /// <summary>
-    /// Whether the retry log lists this change. The owner may then have treated it as a retry, although this node
-    /// received it as a first attempt (rule R105). Also true if the log cannot be read in time.
-    /// </summary>
-    private async Task<bool> MayBeNotedAsync(Change change, Deadline deadline) =>
-        await cluster.ReadRetryLogAsync(deadline) is not { } log || !log.FirstSentAfter(change).IsNone;
 
     /// <summary>A dispatch whose outcome is unknown.</summary>
     /// <param name="SentAt">When the dispatch was sent, on <see cref="OperationClock.Now"/>.</param>

@@ -6,22 +6,24 @@ namespace OrleansKv.Replication.Operations.Routing;
 /// Keeps the receipts of commands in cluster metadata keys. It writes through their owners, so that a node without a
 /// vote can run a command too.
 /// </summary>
-internal sealed class CommandStore(ClusterContext cluster, KeyReads reads, ChangeDispatcher dispatcher) : ICommandStore
+internal sealed class CommandStore(
+    OperationClock clock, OperationIdAllocator ids, Func<Key, Deadline, Task<ReadResult>> read,
+    ChangeRoute dispatch) : ICommandStore
 {
     /// <summary>How long a receipt lasts: twice as long as the network is assumed to delay a request.</summary>
     private static readonly TimeSpan Life = TimeSpan.FromMinutes(10);
 
-    public Task<ReadResult> GetAsync(OperationId command) => reads.GetAsync(KeyOf(command), cluster.Clock.Deadline);
+    public Task<ReadResult> GetAsync(OperationId command) => read(KeyOf(command), clock.Deadline);
 
     public Task<Outcome> CompareAndSetAsync(OperationId command, Value? receipt, long? revision)
     {
         var condition = revision is { } known ? Condition.At(known) : Condition.Absent;
-        var change = new Change(cluster.Ids.Next(), receipt, condition)
+        var change = new Change(ids.Next(), receipt, condition)
         {
             TimeToLive = receipt is null ? TimeSpan.Zero : Life,
             Options = ChangeOptions.Bulk,
         };
-        return dispatcher.RunAsync(KeyOf(command), change, cluster.Clock.Deadline);
+        return dispatch(KeyOf(command), change, clock.Deadline);
     }
 
     private static Key KeyOf(OperationId command) =>

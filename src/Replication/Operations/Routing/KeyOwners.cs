@@ -1,4 +1,5 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Peers;
@@ -11,14 +12,16 @@ namespace OrleansKv.Replication.Operations.Routing;
 /// </summary>
 public sealed class KeyOwners
 {
-    private readonly ClusterContext _cluster;
+    private readonly INodeState _role;
+    private readonly ReplicaSet _replicas;
     private readonly PeerLinks _links;
     private readonly IAvailability _own;
     private readonly LocalProposers _local;
 
-    internal KeyOwners(ClusterContext cluster, PeerLinks links, IAvailability own, LocalProposers local)
+    internal KeyOwners(INodeState role, ReplicaSet replicas, PeerLinks links, IAvailability own, LocalProposers local)
     {
-        _cluster = cluster;
+        _role = role;
+        _replicas = replicas;
         _links = links;
         _own = own;
         _local = local;
@@ -33,10 +36,10 @@ public sealed class KeyOwners
     {
         get
         {
-            var members = _cluster.Replicas.Quorum.Members;
+            var members = _replicas.Quorum.Members;
             var silos = ActiveSilos;
             var voters = members - Yielding;
-            if (voters - _cluster.Replicas.Unfit is { IsEmpty: false } fit) voters = fit;
+            if (voters - _replicas.Unfit is { IsEmpty: false } fit) voters = fit;
             // All embedded nodes are stopping. They keep their keys, so that their grains' last writes need no prepare.
             if (voters.IsEmpty && silos.IsEmpty) return members;
             return (voters & silos) is { IsEmpty: false } withSilos ? withSilos : voters;
@@ -52,8 +55,8 @@ public sealed class KeyOwners
         get
         {
             // Added nodes get their keys only when the reconfiguration ends, so that keys move only once.
-            var voters = _cluster.Replicas.Quorum.Old.Counted;
-            var self = NodeSet.Of(_cluster.Self);
+            var voters = _replicas.Quorum.Old.Counted;
+            var self = NodeSet.Of(_replicas.Self);
             var all = _own.IsYielding || _own.IsFilling ? self : self - voters;
             foreach (var link in _links.All)
                 if (link.IsYielding || !voters.Contains(link.Node))
@@ -88,11 +91,11 @@ public sealed class KeyOwners
         Span<NodeId> reached = stackalloc NodeId[NodeId.Last];
         var count = 0;
         var eligible = Eligible;
-        if (_cluster.Node.HasVote && eligible.Contains(_cluster.Self)) reached[count++] = _cluster.Self;
+        if (_role.HasVote && eligible.Contains(_replicas.Self)) reached[count++] = _replicas.Self;
         foreach (var link in _links.All)
             if ((eligible - failed).Contains(link.Node) && link.IsVoting)
                 reached[count++] = link.Node;
-        return Rendezvous.Owner(key.Text, reached[..count]) ?? _cluster.Self;
+        return Rendezvous.Owner(key.Text, reached[..count]) ?? _replicas.Self;
     }
 }
 

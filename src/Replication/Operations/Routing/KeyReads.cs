@@ -15,25 +15,26 @@ namespace OrleansKv.Replication.Operations.Routing;
 /// Concurrent gets are not coalesced: on a busy key, accepts take most of the time, even with nine gets for each put.
 /// </remarks>
 internal sealed class KeyReads(
-    ClusterContext cluster, KeyOwners owners, LocalProposers local, KeyOperations operations, OwnerClient ownerClient)
+    ReplicaSet replicas, OperationClock clock, QuorumReader quorumReader, WaitingOperations largeReads,
+    RoundCounts rounds, KeyOwners owners, LocalProposers local, KeyOperations operations, OwnerClient ownerClient)
 {
     /// <summary>
     /// Serves a client's get: by a quorum read, or through the owner's proposer if the replicas disagree.
     /// </summary>
     public async Task<ReadResult> GetAsync(Key key, Deadline deadline)
     {
-        using var held = key.IsClusterMetadata ? null : new HeldValues(cluster.LargeReads, keys: 1);
+        using var held = key.IsClusterMetadata ? null : new HeldValues(largeReads, keys: 1);
         var read = await AskAsync(key, deadline, held).OffScheduler();
         if (held is { IsRefused: true }) return ReadResult.Overloaded;
-        cluster.Rounds.CountGet(read is { IsByGrain: true });
+        rounds.CountGet(read is { IsByGrain: true });
         return await operations.ResultAsync(key, read, deadline) ?? await ownerClient.ReadAsync(key, deadline);
     }
 
     /// <summary>Reads a key of a listing, without its grain unless the replicas disagree.</summary>
     public async Task<ReadResult> ReadListedAsync(Key key)
     {
-        var deadline = cluster.Clock.Deadline;
-        return await operations.ResultAsync(key, await QuorumRead.RunAsync(cluster, key, deadline), deadline)
+        var deadline = clock.Deadline;
+        return await operations.ResultAsync(key, await quorumReader.ReadAsync(key, deadline), deadline)
             ?? await ownerClient.ReadAsync(key, deadline);
     }
 
@@ -44,7 +45,7 @@ internal sealed class KeyReads(
         if (local.Grains is { } grains && UsesGrain(grains, key, out var activeKey))
             grains.Read(key, activeKey, new PeerRead(request, reply));
         else
-            cluster.Replicas.Links[0].Send(request.WithoutGrain(), reply);
+            replicas.Links[0].Send(request.WithoutGrain(), reply);
     }
 
     /// <summary>
@@ -52,12 +53,12 @@ internal sealed class KeyReads(
     /// </summary>
     public Task<ProvenEntry?> AskAsync(Key key, Deadline deadline, HeldValues? held = null)
     {
-        if (owners.ActiveSilos.IsEmpty) return QuorumRead.RunAsync(cluster, key, deadline, held: held);
+        if (owners.ActiveSilos.IsEmpty) return quorumReader.ReadAsync(key, deadline, held: held);
         var owner = owners.OwnerOf(key);
-        if (owner != cluster.Self) return QuorumRead.RunAsync(cluster, key, deadline, owner, held);
+        if (owner != replicas.Self) return quorumReader.ReadAsync(key, deadline, owner, held);
         if (local.Grains is not { } grains || !UsesGrain(grains, key, out var activeKey))
-            return QuorumRead.RunAsync(cluster, key, deadline, held: held);
-        var (read, result) = QuorumRead.ForOwnGrain(cluster, key, deadline, held);
+            return quorumReader.ReadAsync(key, deadline, held: held);
+        var (read, result) = quorumReader.ForOwnGrain(key, deadline, held);
         grains.Read(key, activeKey, read);
         return result;
     }
@@ -74,7 +75,7 @@ internal sealed class KeyReads(
 
         // A peer may consider this node the owner while grain placement does not. A grain on another node could not
         // answer.
-        if (!key.IsClusterMetadata && local.Activations.TryTake() && owners.OwnerOf(key) == cluster.Self) return true;
+        if (!key.IsClusterMetadata && local.Activations.TryTake() && owners.OwnerOf(key) == replicas.Self) return true;
         if (local.Cache.IsUsedAgain(key)) grains.Activate(key);
         return false;
     }

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Proposing;
@@ -13,8 +14,8 @@ namespace OrleansKv.Replication.Operations.Routing;
 /// <see cref="OwnerServer"/> receives it.
 /// </summary>
 internal sealed class OwnerClient(
-    ClusterContext cluster, KeyOwners owners, KeyOperations operations, PeerLinks links, SoleWriters writers,
-    RowFetcher rows)
+    INodeState role, ReplicaSet replicas, OperationClock clock, Refusals refusals, OwnShare ownShare, KeyOwners owners,
+    KeyOperations operations, PeerLinks links, SoleWriters writers, RowFetcher rows)
 {
     /// <summary>
     /// How long after the deadline to keep waiting for the owner, because a late response is better than a timeout.
@@ -27,10 +28,10 @@ internal sealed class OwnerClient(
     /// <summary>Sends a change or an outcome lookup once: to the given owner, or to a proposer of this node.</summary>
     public Task<Outcome> ChangeAsync(NodeId owner, Key key, IForwardable request, Deadline deadline)
     {
-        if (owner == cluster.Self) return operations.RunAsync(key, request, deadline);
+        if (owner == replicas.Self) return operations.RunAsync(key, request, deadline);
 
         // Without key grains, a node that is the only writer of a key saves the hop to its owner (rule R110).
-        var mayBypass = owners.ActiveSilos.IsEmpty && !cluster.Replicas.Slow.Contains(cluster.Self);
+        var mayBypass = owners.ActiveSilos.IsEmpty && !replicas.Slow.Contains(replicas.Self);
         if (!mayBypass || request is not Dispatch dispatch) return ChangeAtAsync(owner, key, request, deadline);
         return rows.IsCold(key)
             ? FetchAndChangeAsync(owner, key, dispatch, deadline)
@@ -59,24 +60,24 @@ internal sealed class OwnerClient(
         while (true)
         {
             var owner = owners.OwnerOf(key, failed);
-            var proposed = await (owner == cluster.Self
+            var proposed = await (owner == replicas.Self
                 ? operations.TryStepAsync(key, step, deadline)
                 : StepAtAsync(owner, key, step, deadline));
             if (proposed.Result is Outcome.Committed or Outcome.InsufficientStorage) return proposed;
 
             // The last try may have had almost no time, so its failure would hide that a lock was in the way.
-            if (hasMetLock && cluster.Clock.IsPast(deadline)
+            if (hasMetLock && clock.IsPast(deadline)
                 && proposed.Result is Outcome.NotApplied or Outcome.Unknown)
-                return new(cluster.Refusals.MostSpecific(Outcome.LockedTooLong), null);
-            if (cluster.Clock.IsPast(deadline) || isWanted?.Invoke() is false) return proposed;
+                return new(refusals.MostSpecific(Outcome.LockedTooLong), null);
+            if (clock.IsPast(deadline) || isWanted?.Invoke() is false) return proposed;
             hasMetLock |= step is LockStep.Take && proposed.Result
                 is Outcome.ConditionFailed or Outcome.NotApplied { Cause: Cause.LockedTooLong };
 
             // The lock request was handed back, because the key may have another owner by now (rule R96).
             if (proposed.Result is Outcome.ConditionFailed) continue;
-            if (owner != cluster.Self) failed = failed.With(owner);
-            else if (!cluster.Node.HasVote || cluster.Replicas.LacksMajority) return proposed;
-            else await cluster.Clock.PauseAsync(StepPause, CancellationToken.None);
+            if (owner != replicas.Self) failed = failed.With(owner);
+            else if (!role.HasVote || replicas.LacksMajority) return proposed;
+            else await clock.PauseAsync(StepPause, CancellationToken.None);
         }
     }
 
@@ -95,13 +96,13 @@ internal sealed class OwnerClient(
     /// </summary>
     private async Task<Outcome> FetchAndChangeAsync(NodeId owner, Key key, Dispatch dispatch, Deadline deadline)
     {
-        if (await rows.FetchAsync(key, cluster.Clock, deadline.NotAfter(cluster.Clock.RoundEnd)))
+        if (await rows.FetchAsync(key, clock, deadline.NotAfter(clock.RoundEnd)))
             return await ChangeHereOrAtAsync(owner, key, dispatch, deadline);
         return await ChangeAtAsync(owner, key, dispatch, deadline);
     }
 
     private Task<Outcome> ChangeHereOrAtAsync(NodeId owner, Key key, Dispatch dispatch, Deadline deadline) =>
-        writers.ProposesItself(key, dispatch.Change, cluster.Share?.OwnerOf(key) == owner)
+        writers.ProposesItself(key, dispatch.Change, ownShare.Term?.OwnerOf(key) == owner)
             ? BypassOwnerAsync(owner, key, dispatch, deadline)
             : ChangeAtAsync(owner, key, dispatch, deadline);
 
@@ -132,7 +133,7 @@ internal sealed class OwnerClient(
     {
         if (links.Find(owner) is not { } link) return Task.FromResult<PeerReply?>(null);
         var done = new TaskCompletionSource<PeerReply?>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var left = cluster.Clock.Until(deadline);
+        var left = clock.Until(deadline);
         var reply = (Action<PeerReply>)done.SetResult;
         var span = request is PeerRequest.Forward
             ? NodeTraces.Begin("forward", ActivityKind.Client, NodeTraces.Current, owner)

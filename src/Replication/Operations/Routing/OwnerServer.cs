@@ -1,4 +1,5 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Diagnostics;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Proposing;
@@ -10,7 +11,8 @@ namespace OrleansKv.Replication.Operations.Routing;
 /// Runs the operations that peers forward to this node. It acts as the owner even if it considers another node the
 /// owner: such disagreements are brief, and a second hop would not help.
 /// </summary>
-internal sealed class OwnerServer(ClusterContext cluster, KeyOperations operations)
+internal sealed class OwnerServer(
+    NodeId self, OperationClock clock, StoreTime storeTime, Refusals refusals, KeyOperations operations)
 {
     /// <summary>Milliseconds by which two clocks may drift apart between two pings.</summary>
     private const int PingDrift = 500;
@@ -18,16 +20,16 @@ internal sealed class OwnerServer(ClusterContext cluster, KeyOperations operatio
     /// <summary>Carries out a forwarded change, lock step or read, and replies exactly once.</summary>
     public async Task AnswerAsync(PeerRequest.ForOwner request, Action<PeerReply> reply)
     {
-        using var span = NodeTraces.Enter("owner", request.Trace, cluster.Self);
+        using var span = NodeTraces.Enter("owner", request.Trace, self);
 
         // A request that arrives late is refused: its client may have given up, and written something newer since.
-        var inTime = cluster.Clock.DeadlineIn(request.Deadline - cluster.StoreTime.OwnUnixNow + PingDrift);
+        var inTime = clock.DeadlineIn(request.Deadline - storeTime.OwnUnixNow + PingDrift);
         PeerReply answer;
         try
         {
             answer = (request, inTime) switch
             {
-                _ when cluster.Refusals.NoVote is { } noVote => Refusal(request, noVote),
+                _ when refusals.NoVote is { } noVote => Refusal(request, noVote),
                 (_, null) => Refusal(request, Refusals.TooLate),
                 (PeerRequest.Forward { Request: { } forwarded }, { } deadline) =>
                     new PeerReply.Written(await operations.RunAsync(request.Key, forwarded, deadline)),

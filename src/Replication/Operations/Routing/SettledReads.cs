@@ -7,7 +7,7 @@ namespace OrleansKv.Replication.Operations.Routing;
 /// Serves gets with <see cref="Consistency.Settled"/> (rule R168). A plain get writes nothing, so a change that only an
 /// absent node has stored can still be adopted after it.
 /// </summary>
-internal sealed class SettledReads(ClusterContext cluster, OwnerClient ownerClient, KeyReads reads)
+internal sealed class SettledReads(LockResolver locks, OwnerClient ownerClient, KeyReads reads)
 {
     public async Task<ReadResult> GetAsync(Key key, Deadline deadline)
     {
@@ -17,7 +17,7 @@ internal sealed class SettledReads(ClusterContext cluster, OwnerClient ownerClie
             return new ReadResult.Unavailable((result as Outcome.NotApplied)?.Reason ?? Refusals.NoAnswer);
 
         // The stranded write may instead be the commit record of the transaction that holds this lock.
-        if (chosen.Lock is { } held && !await LockResolver.DecideAsync(cluster, held.Execution, deadline))
+        if (chosen.Lock is { } held && !await locks.DecideAsync(held.Execution, deadline))
             return new ReadResult.Unavailable(Refusals.NoAnswer);
         return await reads.GetAsync(key, deadline);
     }

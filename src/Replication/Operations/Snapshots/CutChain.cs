@@ -9,7 +9,7 @@ namespace OrleansKv.Replication.Operations.Snapshots;
 /// This replica's part in a cut: snapshots of one point in time at a majority, for a backup (rules R79 and R80). Runs
 /// directly on the writer and stream threads, because writes are paused meanwhile.
 /// </summary>
-internal sealed class CutChain(ClusterContext cluster, Replica replica)
+internal sealed class CutChain(ReplicaSet replicas, OperationClock clock, Replica replica)
 {
     /// <summary>
     /// The fewest milliseconds between two pauses of this replica's writes. A snapshot in between succeeds only if
@@ -28,7 +28,7 @@ internal sealed class CutChain(ClusterContext cluster, Replica replica)
     /// <summary>
     /// The longest pause of writes, in milliseconds: short enough that no peer is suspected and no round times out.
     /// </summary>
-    private int LongestHold => Math.Min(200, Math.Min(cluster.Timing.Suspicion, cluster.Timing.Round) / 5);
+    private int LongestHold => Math.Min(200, Math.Min(clock.Timing.Suspicion, clock.Timing.Round) / 5);
 
     /// <summary>
     /// Takes this replica's snapshot, and passes the request on to the next replica. Replies exactly once. After a
@@ -43,8 +43,8 @@ internal sealed class CutChain(ClusterContext cluster, Replica replica)
 
     private void PassOn(PeerRequest.Cut cut, CommitHold hold, Action<PeerReply> reply)
     {
-        var next = cluster.Replicas.Links.Skip(1).FirstOrDefault(link => cut.Rest.Contains(link.Node));
-        var refusal = next is null ? $"The voters have changed at {cluster.Self}." : replica.Snapshots.Take(cut);
+        var next = replicas.Links.Skip(1).FirstOrDefault(link => cut.Rest.Contains(link.Node));
+        var refusal = next is null ? $"The voters have changed at {replicas.Self}." : replica.Snapshots.Take(cut);
         if (refusal is not null)
         {
             hold.End();
@@ -52,9 +52,9 @@ internal sealed class CutChain(ClusterContext cluster, Replica replica)
             return;
         }
         ref var nextHold = ref CutIds.IsNonAdmin(cut.Id) ? ref _nextNonAdminHold : ref _nextHold;
-        if (cluster.Clock.Now >= nextHold) nextHold = cluster.Clock.Now + HoldInterval;
+        if (clock.Now >= nextHold) nextHold = clock.Now + HoldInterval;
         else hold.End();
-        var limit = cluster.Time.CreateTimer(
+        var limit = clock.Time.CreateTimer(
             _ => hold.End(), null, TimeSpan.FromMilliseconds(LongestHold), Timeout.InfiniteTimeSpan);
         next!.Send(cut with { Rest = cut.Rest - NodeSet.Of([next.Node]) }, answer =>
         {
@@ -76,6 +76,6 @@ internal sealed class CutChain(ClusterContext cluster, Replica replica)
     };
 
     private string TooSlow(NodeId peer) =>
-        $"{peer} did not take its snapshot in time: {cluster.Self} can pause its writes for only {LongestHold} ms "
+        $"{peer} did not take its snapshot in time: {replicas.Self} can pause its writes for only {LongestHold} ms "
         + "per second.";
 }

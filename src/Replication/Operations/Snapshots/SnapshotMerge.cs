@@ -12,7 +12,7 @@ namespace OrleansKv.Replication.Operations.Snapshots;
 /// Builds one page of a backup, solely from the snapshots that a majority took at the same instant (rules R82 to R85).
 /// Where they differ, one snapshot sends its entries; the others send ballots, and entries only where theirs are newer.
 /// </summary>
-internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet holders)
+internal sealed class SnapshotMerge(ReplicaSet replicas, OperationClock clock, long cut, NodeSet holders)
 {
     /// <summary>
     /// Milliseconds before a peer is asked again: a new configuration closes all streams for a moment.
@@ -20,9 +20,9 @@ internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet ho
     private const int RetryPause = 50;
 
     /// <summary>The nodes that hold a snapshot. This node comes first if it is one of them.</summary>
-    private readonly NodeId[] _nodes = [.. holders.ToArray().OrderBy(node => node != cluster.Self)];
+    private readonly NodeId[] _nodes = [.. holders.ToArray().OrderBy(node => node != replicas.Self)];
 
-    private readonly Deadline _deadline = cluster.Clock.Deadline;
+    private readonly Deadline _deadline = clock.Deadline;
 
     /// <summary>The commit records read to resolve locks. The page ends early if they grow too large.</summary>
     private readonly Dictionary<Key, SlotState> _slots = [];
@@ -46,7 +46,7 @@ internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet ho
         if (await MergeAsync(keys, limit) is not { } merged) return null;
         var (pages, winners, rest, disputed) = merged;
         var epoch = pages.Max(page => page.Epoch);
-        if (installs && pages.Any(page => page.Epoch != epoch) && !await Majority.InstallAsync(cluster, epoch))
+        if (installs && pages.Any(page => page.Epoch != epoch) && !await Majority.InstallAsync(replicas, epoch))
             return Fail<MergedPage>("A clear is in progress, and no majority has confirmed it.");
         var records = new BackupRecords();
         foreach (var (row, _) in winners)
@@ -69,11 +69,11 @@ internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet ho
     /// <returns>Null if they have to be merged.</returns>
     private async Task<MergedPage?> TryReadBlockAsync(KeySelection keys, int limit)
     {
-        var links = cluster.Replicas.Links.Where(link => holders.Contains(link.Node)).ToArray();
-        if (_nodes[0] != cluster.Self || links.Length < _nodes.Length) return null;
+        var links = replicas.Links.Where(link => holders.Contains(link.Node)).ToArray();
+        if (_nodes[0] != replicas.Self || links.Length < _nodes.Length) return null;
         var ask = new PeerRequest.Block(keys, limit, cut);
-        var others = links.Skip(1).Select(link => link.AskAsync(ask, cluster)).ToArray();
-        var replies = await Task.WhenAll([links[0].AskAsync(ask with { WithRecords = true }, cluster), .. others]);
+        var others = links.Skip(1).Select(link => link.AskAsync(ask, replicas)).ToArray();
+        var replies = await Task.WhenAll([links[0].AskAsync(ask with { WithRecords = true }, replicas), .. others]);
         var blocks = replies.OfType<PeerReply.Block>().ToArray();
         _wasBusy = blocks.Any(block => block.IsBusy);
         if (replies[0] is not PeerReply.Block { Records: { } records } own || blocks.Length < links.Length) return null;
@@ -188,14 +188,14 @@ internal sealed class SnapshotMerge(ClusterContext cluster, long cut, NodeSet ho
     {
         while (true)
         {
-            if (cluster.Replicas.Links.FirstOrDefault(link => link.Node == node) is not { } holder)
+            if (replicas.Links.FirstOrDefault(link => link.Node == node) is not { } holder)
                 return Fail<PeerReply.Page>($"{node}, which has a snapshot of this backup, is not a voter.");
-            var reply = await holder.AskAsync(ask, cluster);
+            var reply = await holder.AskAsync(ask, replicas);
             if (reply is PeerReply.Page page) return page;
             if (reply is PeerReply.Snapshot { Problem: { } lost }) return Fail<PeerReply.Page>(lost);
-            if (cluster.Clock.IsPast(_deadline))
+            if (clock.IsPast(_deadline))
                 return Fail<PeerReply.Page>($"{node}, which has a snapshot of this backup, does not answer.");
-            await cluster.Clock.PauseAsync(RetryPause, CancellationToken.None);
+            await clock.PauseAsync(RetryPause, CancellationToken.None);
         }
     }
 

@@ -1,5 +1,6 @@
 using OrleansKv.Backups;
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
@@ -11,7 +12,8 @@ namespace OrleansKv.Replication.Operations.Snapshots;
 /// Serves a point-in-time backup: has a majority take snapshots together (a cut), and reads them page by page. All
 /// state of a backup is in its cursor, so any node can serve the next page.
 /// </summary>
-internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
+internal sealed class SnapshotReader(
+    INodeState role, ReplicaSet replicas, OperationClock clock, Seeds seeds, Replica replica)
 {
     /// <summary>Milliseconds before the next try.</summary>
     private const int RetryPause = 100;
@@ -21,7 +23,7 @@ internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
 
     private static readonly SnapshotPage NoMajority = new SnapshotPage.Unavailable(Refusals.NoAnswer);
 
-    public CutChain Chain { get; } = new(cluster, replica);
+    public CutChain Chain { get; } = new(replicas, clock, replica);
 
     /// <inheritdoc cref="INodeStore.ReadSnapshotAsync"/>
     public async Task<SnapshotPage> ReadAsync(
@@ -37,11 +39,11 @@ internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
         {
             return NoMajority; // the snapshots may still be read from another node
         }
-        var began = cluster.Time.GetTimestamp();
-        var merge = new SnapshotMerge(cluster, cursor.Cut, new(cursor.Nodes));
+        var began = clock.Time.GetTimestamp();
+        var merge = new SnapshotMerge(replicas, clock, cursor.Cut, new(cursor.Nodes));
         var page = await merge.ReadAsync(SelectionOf(prefix, cursor), limit, installs: isFirst);
         var next = page is null ? null : Next(prefix, cursor, page.Rest);
-        if (next is not null && page!.IsBusy) await ThrottleAsync(cluster.Time.GetElapsedTime(began));
+        if (next is not null && page!.IsBusy) await ThrottleAsync(clock.Time.GetElapsedTime(began));
         // Only the first response gives the client the cut's id, so an abandoned first page must release the cut.
         var isAbandoned = isFirst && cancellation.IsCancellationRequested;
         if (next is null || isAbandoned) Release(cursor.Cut, new(cursor.Nodes));
@@ -51,8 +53,8 @@ internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
     }
 
     private async Task<bool> MayServeAsync() =>
-        cluster.Node.HasVote
-        && (cluster.Replicas.ReachesMajority || await cluster.Replicas.AwaitMajorityAsync(cluster.Clock.Deadline));
+        role.HasVote
+        && (replicas.ReachesMajority || await replicas.AwaitMajorityAsync(clock.Deadline));
 
     /// <summary>
     /// The keys that remain to be read. The cursor comes from a client, so it may only narrow what the prefix allows.
@@ -72,39 +74,39 @@ internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
 
     /// <summary>Pauses for as long as the last page took, so that a backup leaves half the time to clients.</summary>
     private Task ThrottleAsync(TimeSpan worked) => Task.Delay(
-        TimeSpan.FromMilliseconds(Math.Min(Math.Ceiling(worked.TotalMilliseconds), LongestThrottle)), cluster.Time);
+        TimeSpan.FromMilliseconds(Math.Min(Math.Ceiling(worked.TotalMilliseconds), LongestThrottle)), clock.Time);
 
     /// <summary>Has a majority take snapshots of one instant, and retries until the deadline.</summary>
     /// <returns>The backup's first cursor, or why the cut failed; neither if no majority is reachable.</returns>
     private async Task<(SnapshotCursor? Start, string? Problem)> CutAsync(
         string? reader, CancellationToken cancellation)
     {
-        var deadline = cluster.Clock.Deadline;
+        var deadline = clock.Deadline;
         while (true)
         {
             cancellation.ThrowIfCancellationRequested();
             if (!await MayServeAsync()) return default;
             var (start, problem) = await TryCutAsync(reader);
-            if (start is not null || cluster.Clock.IsPast(deadline)) return (start, problem);
-            await cluster.Clock.PauseAsync(RetryPause, cancellation);
+            if (start is not null || clock.IsPast(deadline)) return (start, problem);
+            await clock.PauseAsync(RetryPause, cancellation);
         }
     }
 
     private async Task<(SnapshotCursor? Start, string? Problem)> TryCutAsync(string? reader)
     {
-        var quorum = cluster.Replicas.Quorum;
-        var turn = cluster.Seeds.Next();
-        var chain = cluster.Replicas.SmallestQuorum(quorum, link => link.HasRoom || link.Node == cluster.Self, turn)
-            ?? cluster.Replicas.SmallestQuorum(quorum, _ => true, turn);
+        var quorum = replicas.Quorum;
+        var turn = seeds.Next();
+        var chain = replicas.SmallestQuorum(quorum, link => link.HasRoom || link.Node == replicas.Self, turn)
+            ?? replicas.SmallestQuorum(quorum, _ => true, turn);
         if (chain is not { } nodes) return default;
         // Random, so that it does not repeat after a restart.
-        var id = ((long)cluster.Seeds.Next() << 31) + cluster.Seeds.Next() + 1;
+        var id = ((long)seeds.Next() << 31) + seeds.Next() + 1;
         if (reader is not null) id = CutIds.ForNonAdmin(reader, id);
-        var cut = new PeerRequest.Cut(id, nodes - NodeSet.Of([cluster.Self]))
+        var cut = new PeerRequest.Cut(id, nodes - NodeSet.Of([replicas.Self]))
         {
             ConfigurationEpoch = quorum.ConfigurationEpoch,
         };
-        var answer = await ReplicaLinkExtensions.WithinRoundAsync(cluster, reply => Chain.Answer(cut, reply));
+        var answer = await ReplicaLinkExtensions.WithinRoundAsync(replicas, reply => Chain.Answer(cut, reply));
         if (CutChain.ProblemOf(answer) is not { } problem) return (new(id, nodes.Bits, false, ""), null);
         Release(id, nodes);
         return (null, problem);
@@ -116,7 +118,7 @@ internal sealed class SnapshotReader(ClusterContext cluster, Replica replica)
     /// </summary>
     private void Release(long cut, NodeSet nodes)
     {
-        foreach (var link in cluster.Replicas.Links.Where(link => nodes.Contains(link.Node)))
+        foreach (var link in replicas.Links.Where(link => nodes.Contains(link.Node)))
             link.Send(new PeerRequest.Release(cut), _ => { });
     }
 }

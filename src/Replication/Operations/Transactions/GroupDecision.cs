@@ -1,6 +1,7 @@
 using OrleansKv.Consensus;
 using OrleansKv.Consensus.Codec;
 using OrleansKv.Consensus.Slots;
+using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Operations.Context;
 
 namespace OrleansKv.Replication.Operations.Transactions;
@@ -11,7 +12,8 @@ namespace OrleansKv.Replication.Operations.Transactions;
 /// </summary>
 /// <param name="locked">The entry of each key of the group.</param>
 internal sealed class GroupDecision(
-    ClusterContext cluster, TransactionGroup group, Entry[] locked, PolicyTable policies)
+    OperationClock clock, StoreTime storeTime, ClockAgreement agreement, EarlierCommits earlierCommits,
+    TransactionGroup group, Entry[] locked, PolicyTable policies)
 {
     /// <summary>
     /// The encoded commit record while at most one transaction has writes; null if it must be encoded again.
@@ -29,18 +31,18 @@ internal sealed class GroupDecision(
     public Value Record => _record ?? LockCodec.WriteRecord(Writes)!;
 
     /// <summary>The time for all decisions, in ms. Other nodes abort a group that holds its locks too long.</summary>
-    private long Budget => cluster.Timing.Suspicion / 10;
+    private long Budget => clock.Timing.Suspicion / 10;
 
     /// <summary>Decides as many of the transactions as the time budget allows.</summary>
     /// <param name="extended">For a group of one, its plan with the additional keys; null if there are none.</param>
     public async ValueTask RunAsync(TransactionPlan? extended)
     {
-        var began = cluster.Clock.Now;
+        var began = clock.Now;
         foreach (var member in group.Members)
         {
-            var start = cluster.Clock.Now;
+            var start = clock.Now;
             if (start - began > Budget) return;
-            if (cluster.Clock.IsPast(member.Deadline) && group.Members.Count > 1) continue;
+            if (clock.IsPast(member.Deadline) && group.Members.Count > 1) continue;
             try
             {
                 if (await DecideAsync(member, extended ?? member.Plan) is { } result) member.SetResult(result);
@@ -51,7 +53,7 @@ internal sealed class GroupDecision(
                 if (Writes.Count > 0) member.IsAlone = true;
                 else member.SetException(e);
             }
-            member.IsAlone |= cluster.Clock.Now - start > Budget;
+            member.IsAlone |= clock.Now - start > Budget;
         }
     }
 
@@ -62,18 +64,18 @@ internal sealed class GroupDecision(
         Entry[] chosen = [.. plan.Keys.Select(key => locked[group.IndexOf(key)])];
         var entries = Writes.Count == 0 ? chosen : [.. plan.Keys.Zip(chosen, Current)];
         // An earlier member has written a value that must expire first (rule R89).
-        if (Writes.Count > 0 && entries.Any(cluster.StoreTime.IsDue)) return null;
+        if (Writes.Count > 0 && entries.Any(storeTime.IsDue)) return null;
         if (entries.Sum(entry => (long)(entry.Value?.Bytes.Length ?? 0)) > plan.MaxValueBytes)
             return Writes.Count > 0 ? null : TransactionRules.TooMuchRead(plan);
         var states = TransactionRules.States(entries);
 
         // Look for an earlier attempt only in the chosen entries, because this group may never commit (rule R113).
         var (earlier, stamp) =
-            await EarlierCommits.FindAsync(cluster, plan, member.Stamp, chosen, states, member.Deadline);
+            await earlierCommits.FindAsync(plan, member.Stamp, chosen, states, member.Deadline);
         if (earlier is not null) return earlier;
         // The store's time is unknown, as after a pause. Leave the member for the next group, which waits for it.
-        var median = cluster.StoreTime.Median;
-        if (!median.IsKnown || cluster.Agreement.IsPremature(median)) return null;
+        var median = storeTime.Median;
+        if (!median.IsKnown || agreement.IsPremature(median)) return null;
 
         var decision = await plan.Decide(states, new(median.Latest));
         var writes = TransactionRules.Writes(plan, stamp, entries, decision, PolicyOf);

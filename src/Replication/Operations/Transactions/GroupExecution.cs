@@ -1,5 +1,6 @@
 using OrleansKv.Consensus;
 using OrleansKv.Consensus.Slots;
+using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Operations.Routing;
@@ -8,8 +9,9 @@ namespace OrleansKv.Replication.Operations.Transactions;
 
 /// <summary>One execution (try) of a group of transactions: lock, decide, commit, release (rules R89 to R94).</summary>
 internal sealed class GroupExecution(
-    ClusterContext cluster, OwnerClient ownerClient, SlotPool slots, SlotLease slot, TransactionGroup group,
-    PolicyTable policies)
+    ReplicaSet replicas, OperationClock clock, StoreTime storeTime, ClockAgreement agreement, Refusals refusals,
+    EarlierCommits earlierCommits, OpenExecutions executions, OwnerClient ownerClient, SlotPool slots, SlotLease slot,
+    TransactionGroup group, PolicyTable policies)
 {
     private static readonly Dictionary<Key, LockedWrite> NoWrites = [];
 
@@ -35,7 +37,7 @@ internal sealed class GroupExecution(
     /// </summary>
     public async Task RunAsync(Deadline deadline)
     {
-        cluster.Transactions.Begin(slot.Execution, () => _locked.TrySetResult(new(null, ExecutionEnd.Conflict)));
+        executions.Begin(slot.Execution, () => _locked.TrySetResult(new(null, ExecutionEnd.Conflict)));
         for (var i = 0; i < _locks.Length; i++) _locks[i] = LockOrFailAsync(i, deadline);
         var decided = new List<GroupMember>();
         Outcome? result = null;
@@ -56,14 +58,14 @@ internal sealed class GroupExecution(
 
             // A clear came between the locks, so these entries never existed at the same time (rule R90).
             if (_entries.Any(entry => entry.Epoch != _entries[0].Epoch)) return;
-            var decision = new GroupDecision(cluster, group, _entries, policies);
+            var decision = new GroupDecision(clock, storeTime, agreement, earlierCommits, group, _entries, policies);
             await decision.RunAsync(extended);
             decided = decision.Decided;
             if (decided.Count > 0) result = await CommitAsync(decision.Writes, decision.Record, deadline);
         }
         finally
         {
-            cluster.Transactions.End(slot.Execution, _end);
+            executions.End(slot.Execution, _end);
             if (decided.Count == 0) _ = AbortAsync();
         }
         // A read-only transaction is never in doubt: unless the commit succeeded, it simply runs again.
@@ -81,7 +83,7 @@ internal sealed class GroupExecution(
         _end = setback.End;
         if (setback.Result is not { } failure) return;
         var concernsAll = group.Members.Count == 1 || failure is Outcome.InsufficientStorage
-            || cluster.Refusals.NoVote is not null || cluster.Replicas.LacksMajority;
+            || refusals.NoVote is not null || replicas.LacksMajority;
         var naming = group.Members.FindAll(member => setback.Key is { } key && member.Plan.Keys.Contains(key));
         foreach (var member in group.Members)
             if (concernsAll || (naming.Count < group.Members.Count && naming.Contains(member)))
@@ -155,7 +157,7 @@ internal sealed class GroupExecution(
     /// </summary>
     private async Task<Outcome?> CommitAsync(Dictionary<Key, LockedWrite> writes, Value record, Deadline deadline)
     {
-        var end = deadline.NotBefore(cluster.Clock.RoundEnd);
+        var end = deadline.NotBefore(clock.RoundEnd);
         var (revision, hasWon) = await slots.GiveBackOnErrorAsync(slot, slots.DecideAsync(slot.Execution, record, end));
 
         // The commit may be chosen. Releasing the keys without their writes could lose a part of it (rule R92).
@@ -180,7 +182,7 @@ internal sealed class GroupExecution(
     private async Task AbortAsync()
     {
         _ = ReleaseAllAsync(NoWrites);
-        var aborting = slots.DecideAsync(slot.Execution, SlotState.Empty, cluster.Clock.Deadline);
+        var aborting = slots.DecideAsync(slot.Execution, SlotState.Empty, clock.Deadline);
         slots.GiveBack(slot, (await slots.GiveBackOnErrorAsync(slot, aborting)).Revision);
     }
 
@@ -208,9 +210,9 @@ internal sealed class GroupExecution(
         {
             CanWait = group.IsIsolated,
         };
-        var released = await ownerClient.StepAsync(key, release, cluster.Clock.Deadline);
+        var released = await ownerClient.StepAsync(key, release, clock.Deadline);
         if (isUnderWay && (await locking).Result is Outcome.Committed)
-            released = await ownerClient.StepAsync(key, release, cluster.Clock.Deadline);
+            released = await ownerClient.StepAsync(key, release, clock.Deadline);
         return released.Result is Outcome.Committed;
     }
 

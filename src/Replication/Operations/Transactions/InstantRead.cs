@@ -1,4 +1,5 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Operations.Reads;
@@ -13,7 +14,9 @@ namespace OrleansKv.Replication.Operations.Transactions;
 /// these values at one instant between the two reads (rule R101).
 /// </summary>
 internal sealed class InstantRead(
-    ClusterContext cluster, Replica replica, OwnerClient ownerClient, KeyOperations operations)
+    ReplicaSet replicas, OperationClock clock, StoreTime storeTime, Refusals refusals, QuorumReader quorumReader,
+    LockResolver locks, EarlierCommits earlierCommits, WaitingOperations largeReads, Replica replica,
+    OwnerClient ownerClient, KeyOperations operations)
 {
     /// <summary>The most pairs of reads to compare. The second read of a pair is the first of the next.</summary>
     private const int Tries = 2;
@@ -34,9 +37,9 @@ internal sealed class InstantRead(
     public async Task<Outcome?> TryAsync(
         TransactionPlan plan, ChangeAttempt stamp, Deadline deadline, KeyState[]? first = null)
     {
-        var began = cluster.Clock.Now;
+        var began = clock.Now;
         KeyState[]? before = null;
-        using var held = new HeldValues(cluster.LargeReads, plan.Keys.Count);
+        using var held = new HeldValues(largeReads, plan.Keys.Count);
         var known = new (Ballot Accepted, ProvenEntry? Read)[plan.Keys.Count];
         for (var gets = 0; gets <= Tries; gets++)
         {
@@ -52,15 +55,15 @@ internal sealed class InstantRead(
 
             // The additional keys were chosen from states that have changed since, so they may be the wrong keys.
             if (first?.Zip(states).Any(pair => pair.First.Version != pair.Second.Version) is true) return null;
-            var elapsed = cluster.Clock.Now - began;
+            var elapsed = clock.Now - began;
             if (states.Length == 1
-                || (before is not null && IsOneInstant(before, states, elapsed, cluster.Timing.Grace)))
+                || (before is not null && IsOneInstant(before, states, elapsed, clock.Timing.Grace)))
                 return await DecideAsync(plan, stamp, got!, states, deadline);
             before = states;
             // The keys kept changing, but the stored result of an earlier attempt can be found without an atomic read.
             if (gets == Tries && plan.MayBeRetried)
-                return (await EarlierCommits.FindAsync(
-                    cluster, plan, stamp, EntriesOf(got!), states, deadline)).Earlier;
+                return (await earlierCommits.FindAsync(
+                    plan, stamp, EntriesOf(got!), states, deadline)).Earlier;
         }
         return null;
     }
@@ -90,14 +93,14 @@ internal sealed class InstantRead(
             var part = plan with { Keys = [.. indexes.Select(i => plan.Keys[i])], MaxReadBytes = long.MaxValue };
             var proven = await ProveTogetherAsync(part, new (Ballot, ProvenEntry?)[indexes.Length]);
             var got = await Task.WhenAll(part.Keys.Select((key, i) => GetAsync(key, proven?[i], deadline)));
-            if (got.Contains(null)) return cluster.Refusals.Unanswered;
+            if (got.Contains(null)) return refusals.Unanswered;
             foreach (var (index, entry) in indexes.Zip(EntriesOf(got!)))
                 found[index] = entry.IsTombstone ? entry : entry with { Value = empty }; // only its ids are needed
         }
         var unread = Entry.Unwritten(found.Values.First().Epoch, baseRevision: 1);
         Entry[] entries = [.. plan.Keys.Select((_, index) => found.GetValueOrDefault(index, unread))];
         var states = TransactionRules.States(entries);
-        return (await EarlierCommits.FindAsync(cluster, plan, stamp, entries, states, deadline)).Earlier;
+        return (await earlierCommits.FindAsync(plan, stamp, entries, states, deadline)).Earlier;
     }
 
     /// <summary>
@@ -111,7 +114,7 @@ internal sealed class InstantRead(
             var entries = EntriesOf(read);
             if (plan.MoreKeys is not null)
                 return await TryAsync(TransactionRules.Extended(plan, entries), stamp, deadline, states);
-            if (await EarlierCommits.FindAsync(cluster, plan, stamp, entries, states, deadline) is ({ } earlier, _))
+            if (await earlierCommits.FindAsync(plan, stamp, entries, states, deadline) is ({ } earlier, _))
                 return earlier;
         }
 
@@ -143,7 +146,7 @@ internal sealed class InstantRead(
         // With its receipt key, the largest transaction has one key more than a request may name.
         if (proven.Length > Limits.PageKeys) return proven;
         var ask = new PeerRequest.Ballots(plan.Keys);
-        var answers = await new NearestMajority<PeerReply.Ballots>(cluster, ask, ask, cluster.Timing.Hedge).AskAsync();
+        var answers = await new NearestMajority<PeerReply.Ballots>(replicas, ask, ask, clock.Timing.Hedge).AskAsync();
         if (answers is not [(_, var own), ..]
             || answers.Any(one => one.Answer.Epoch != own.Epoch || one.Answer.Held.Count != proven.Length))
             return proven;
@@ -183,23 +186,23 @@ internal sealed class InstantRead(
     /// <param name="read">The chosen entry, if it is proven already.</param>
     private async Task<ProvenEntry?> GetAsync(Key key, ProvenEntry? read, Deadline deadline, HeldValues? held = null)
     {
-        for (; !cluster.Clock.IsPast(deadline); read = null)
+        for (; !clock.IsPast(deadline); read = null)
         {
             read ??= await ChosenAsync(key, deadline, held);
             if (read?.Entry is { Lock: not null } locked) read = await VisibleAsync(key, locked, deadline);
             if (read?.Entry is not { } entry) return read;
-            if (!cluster.StoreTime.IsDue(entry)) return entry.HasPast ? new(entry.WithoutPast()) : read;
+            if (!storeTime.IsDue(entry)) return entry.HasPast ? new(entry.WithoutPast()) : read;
             if (await operations.ResultOrExpireAsync(key, entry, deadline) is ReadResult.Unavailable) break;
         }
         return null;
     }
 
     private Task<ProvenEntry?> VisibleAsync(Key key, Entry locked, Deadline deadline) =>
-        LockResolver.VisibleAsync(cluster, key, locked, deadline, () => ChosenAsync(key, deadline));
+        locks.VisibleAsync(key, locked, deadline, () => ChosenAsync(key, deadline));
 
     private async Task<ProvenEntry?> ChosenAsync(Key key, Deadline deadline, HeldValues? held = null)
     {
-        var read = await QuorumRead.RunAsync(cluster, key, deadline, held: held);
+        var read = await quorumReader.ReadAsync(key, deadline, held: held);
         if (held is { IsRefused: true }) return null;
         return read ?? (await ownerClient.StepAsync(key, null, deadline)).Proven;
     }

@@ -2,8 +2,7 @@ using OrleansKv.Consensus;
 using OrleansKv.Consensus.Binary;
 using OrleansKv.Consensus.Codec;
 using OrleansKv.Replication.Operations.Context;
-using OrleansKv.Replication.Operations.Routing;
-using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Operations.Proposing;
 
 namespace OrleansKv.Replication.Operations.Transactions;
 
@@ -12,8 +11,12 @@ namespace OrleansKv.Replication.Operations.Transactions;
 /// operation ids, so such a request also writes a key of its own, in the same transaction. That key's tombstone holds
 /// the answer until it is erased, and every attempt locks it.
 /// </summary>
+/// <param name="transact">Runs a transaction.</param>
+/// <param name="dispatch">Applies a change of one key, without a transaction.</param>
+/// <param name="read">Reads the chosen entry of a key through its owner.</param>
 internal sealed class Receipts(
-    Coordinator coordinator, ChangeDispatcher dispatcher, OwnerClient ownerClient)
+    Func<TransactionPlan, Deadline, Task<Outcome>> transact, ChangeRoute dispatch,
+    Func<Key, Deadline, Task<Proposed>> read)
 {
     /// <summary>Runs a transaction, or finds the answer to its earlier attempt.</summary>
     public Task<Outcome> TransactAsync(TransactionPlan plan, Deadline deadline)
@@ -33,7 +36,7 @@ internal sealed class Receipts(
                 ? isUntouched => isUntouched(receipt)
                 : plan.IsRuledOut,
         };
-        return coordinator.RunAsync(receipted, deadline);
+        return transact(receipted, deadline);
 
         async ValueTask<TransactionDecision> DecideAsync(IReadOnlyList<KeyState> states, UnixTime now)
         {
@@ -89,8 +92,8 @@ internal sealed class Receipts(
     /// <returns>Committed with the stored answer as its value, or a mismatch; null if no answer is found.</returns>
     public async Task<Outcome?> FindAsync(IReadOnlyList<Key> keys, Change request, Deadline deadline) =>
         request.Fingerprint != 0
-        && (await ownerClient.StepAsync(ReceiptKeys.Of(request.Id, keys), null, deadline)).Proven?.Entry is { } receipt
-            ? TransactionRules.AnswerIn(receipt, request)
+        && (await read(ReceiptKeys.Of(request.Id, keys), deadline)).Proven?.Entry is { } receipt
+            ? EarlierCommits.AnswerIn(receipt, request)
             : null;
 
     /// <summary>Like <see cref="FindAsync"/>, but decodes the answer to a change of one key.</summary>
@@ -106,14 +109,14 @@ internal sealed class Receipts(
     /// </summary>
     private async Task<Outcome> DeleteOnFullDisksAsync(Key key, Change delete, Deadline deadline)
     {
-        var result = await dispatcher.RunAsync(key, delete, deadline);
+        var result = await dispatch(key, delete, deadline);
         if (result is not Outcome.Committed) return result;
         var mark = new Change(delete.Id, null, default)
         {
             Fingerprint = delete.Fingerprint,
             Options = ChangeOptions.Bulk,
         };
-        return await dispatcher.RunAsync(ReceiptKeys.Of(delete.Id, [key]), mark, deadline) is Outcome.Committed
+        return await dispatch(ReceiptKeys.Of(delete.Id, [key]), mark, deadline) is Outcome.Committed
             ? result
             : new Outcome.Unknown("The receipt of the delete could not be stored in time.");
     }

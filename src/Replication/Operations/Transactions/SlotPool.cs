@@ -10,14 +10,16 @@ namespace OrleansKv.Replication.Operations.Transactions;
 /// Lends this node's slots to its transactions. A slot is a system key that holds a commit record: one compare-and-set
 /// on it commits or aborts an execution (rules R91, R92 and R94).
 /// </summary>
-internal sealed class SlotPool(ClusterContext cluster, OwnerClient ownerClient, IProposer proposers)
+internal sealed class SlotPool(
+    ReplicaSet replicas, OperationClock clock, OperationIdAllocator ids, LockResolver locks, OwnerClient ownerClient,
+    IProposer proposers)
 {
     /// <summary>Milliseconds before a proposal for a slot is retried.</summary>
     private const int Pause = 10;
 
     private static readonly int[] AnySlot = [0];
 
-    private readonly Turns<int> _turns = new(SlotExecution.Slots, cluster.Time);
+    private readonly Turns<int> _turns = new(SlotExecution.Slots, clock.Time);
 
     /// <summary>
     /// The free slots, used as a stack so that the same few stay in use and need no prepare. Revision 0 means that a
@@ -25,7 +27,7 @@ internal sealed class SlotPool(ClusterContext cluster, OwnerClient ownerClient, 
     /// </summary>
     private readonly List<SlotExecution> _free =
     [
-        .. Enumerable.Range(0, SlotExecution.Slots).Reverse().Select(slot => new SlotExecution(cluster.Self, slot, 0)),
+        .. Enumerable.Range(0, SlotExecution.Slots).Reverse().Select(slot => new SlotExecution(replicas.Self, slot, 0)),
     ];
 
     /// <summary>The number of transaction executions that hold a slot or wait for one.</summary>
@@ -87,12 +89,12 @@ internal sealed class SlotPool(ClusterContext cluster, OwnerClient ownerClient, 
         if (first.Result is Outcome.Committed) return (execution.Revision + 1, true);
         if (first.Result is not Outcome.Unknown) return (0, false);
         // The commit may still be in flight, and only an abort can keep it from being chosen later.
-        for (var end = deadline.NotBefore(cluster.Clock.RoundEnd); !cluster.Clock.IsPast(end);)
+        for (var end = deadline.NotBefore(clock.RoundEnd); !clock.IsPast(end);)
         {
             if ((await ProposeAsync(execution, SlotState.Empty, end)).Entry is { } slot)
                 return slot.Revision == execution.Revision + 1 ? (slot.Revision, HasRecord(slot)) : (0, null);
-            if (!cluster.Replicas.ReachesMajority && cluster.Clock.IsPast(deadline)) break;
-            await cluster.Clock.PauseAsync(Pause, CancellationToken.None);
+            if (!replicas.ReachesMajority && clock.IsPast(deadline)) break;
+            await clock.PauseAsync(Pause, CancellationToken.None);
         }
         return (0, null);
     }
@@ -100,16 +102,16 @@ internal sealed class SlotPool(ClusterContext cluster, OwnerClient ownerClient, 
     /// <summary>Removes the commit record from a slot of any node. Skips a slot that this node is using.</summary>
     public async Task EmptyAsync(SlotExecution slot)
     {
-        if (slot.Node != cluster.Self)
+        if (slot.Node != replicas.Self)
         {
-            await AdoptAsync(slot, cluster.Clock.Deadline);
+            await AdoptAsync(slot, clock.Deadline);
             return;
         }
-        if (await EnterAsync(cluster.Clock.Deadline) is not { } turn) return;
+        if (await EnterAsync(clock.Deadline) is not { } turn) return;
         bool isFree;
         lock (_free) isFree = _free.RemoveAll(free => free.Slot == slot.Slot) > 0;
         var lease = new SlotLease(slot, turn);
-        if (isFree) GiveBack(lease, await GiveBackOnErrorAsync(lease, AdoptAsync(slot, cluster.Clock.Deadline)));
+        if (isFree) GiveBack(lease, await GiveBackOnErrorAsync(lease, AdoptAsync(slot, clock.Deadline)));
         else turn.Dispose();
     }
 
@@ -117,7 +119,7 @@ internal sealed class SlotPool(ClusterContext cluster, OwnerClient ownerClient, 
     /// <returns>Null if all slots stay in use; otherwise one is free until this is disposed.</returns>
     private async ValueTask<IDisposable?> EnterAsync(Deadline deadline)
     {
-        var turn = _turns.Enter(AnySlot, cluster.Clock.Until(deadline));
+        var turn = _turns.Enter(AnySlot, clock.Until(deadline));
         if (await turn.Task) return turn;
         turn.Dispose();
         return null;
@@ -143,16 +145,16 @@ internal sealed class SlotPool(ClusterContext cluster, OwnerClient ownerClient, 
             if ((await Task.WhenAll(releases)).Any(released => released.Result is not Outcome.Committed)) return 0;
             abort = entry.IsTombstone
                 ? FirstOpening() // still no value, so there is no revision to compare: create the slot again
-                : LockResolver.Decision(cluster, slot with { Revision = entry.Revision }, SlotState.Empty);
+                : locks.Decision(slot with { Revision = entry.Revision }, SlotState.Empty);
         }
         return 0;
 
         // A slot that was never used has no value, and is opened in the same step that reads it.
-        Change FirstOpening() => Change.Set(cluster.Ids.Next(), SlotState.Empty, Condition.Absent);
+        Change FirstOpening() => Change.Set(ids.Next(), SlotState.Empty, Condition.Absent);
     }
 
     private Task<Proposed> ProposeAsync(SlotExecution execution, Value record, Deadline deadline) =>
-        proposers.ProposeAsync(execution.SlotKey, LockResolver.Decision(cluster, execution, record), deadline);
+        proposers.ProposeAsync(execution.SlotKey, locks.Decision(execution, record), deadline);
 
     private static bool HasRecord(Entry slot) => slot.Value is { Bytes.Length: > 0 };
 }

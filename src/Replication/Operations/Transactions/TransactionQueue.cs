@@ -11,7 +11,7 @@ namespace OrleansKv.Replication.Operations.Transactions;
 /// <param name="execution">Runs one execution for a group, and gives some or all of its members their results.</param>
 /// <param name="outOfTime">The result for a transaction that misses its deadline or may not be retried.</param>
 internal sealed class TransactionQueue(
-    ClusterContext cluster, Func<TransactionGroup, Task> execution, Func<Outcome> outOfTime)
+    OperationClock clock, Func<TransactionGroup, Task> execution, Func<Outcome> outOfTime)
 {
     private readonly Lock _gate = new();
 
@@ -36,7 +36,7 @@ internal sealed class TransactionQueue(
 
     public async Task<Outcome?> RunAsync(GroupMember member)
     {
-        var arrived = cluster.Clock.Now;
+        var arrived = clock.Now;
         bool waits, isIsolated;
         lock (_gate)
         {
@@ -48,7 +48,7 @@ internal sealed class TransactionQueue(
             isIsolated = isAlone && !_busy.Overlaps(_lastKeys);
             if (isAlone) _lastKeys = member.Plan.Keys;
         }
-        using var limit = !waits ? null : cluster.Clock.At(member.Deadline, () => Reschedule(null, []));
+        using var limit = !waits ? null : clock.At(member.Deadline, () => Reschedule(null, []));
         Interlocked.Increment(ref _count);
         try
         {
@@ -57,7 +57,7 @@ internal sealed class TransactionQueue(
 
             // If waiting for conflicts took most of the time, blame the timeout on them, whichever step ran last.
             var wasStarved = member.LastStart - arrived > Math.Abs(member.Deadline.Milliseconds - member.LastStart);
-            return wasStarved && result is Outcome.NotApplied && cluster.Clock.IsPast(member.Deadline)
+            return wasStarved && result is Outcome.NotApplied && clock.IsPast(member.Deadline)
                 ? outOfTime()
                 : result;
         }
@@ -70,7 +70,7 @@ internal sealed class TransactionQueue(
     private async Task RunAsync(TransactionGroup group)
     {
         Key[] keys = [.. group.Keys]; // the execution may add more
-        foreach (var member in group.Members) member.LastStart = cluster.Clock.Now;
+        foreach (var member in group.Members) member.LastStart = clock.Now;
         try
         {
             var running = execution(group);
@@ -128,7 +128,7 @@ internal sealed class TransactionQueue(
         _waiting.Clear();
         _wanted.Clear();
         foreach (var member in queue)
-            if (cluster.Clock.IsPast(member.Deadline)) member.SetResult(outOfTime());
+            if (clock.IsPast(member.Deadline)) member.SetResult(outOfTime());
             else if (IsBlocked(member) || !TryPlace(member, groups))
             {
                 _waiting.Add(member);

@@ -3,7 +3,7 @@ using OrleansKv.Consensus.Codec;
 
 namespace OrleansKv.Replication.Operations.Transactions;
 
-/// <summary>Derives a transaction's input, its writes and the result of its retries from entries. No I/O.</summary>
+/// <summary>Derives a transaction's input and its writes from entries. No I/O.</summary>
 public static class TransactionRules
 {
     public static readonly Outcome Done = new Outcome.Committed(0, false);
@@ -45,65 +45,6 @@ public static class TransactionRules
         return plan with { Keys = keys, MayWrite = plan.MayWrite.Concat(more).ToHashSet(), MoreKeys = null };
     }
 
-    /// <summary>Looks for an earlier request with the same id, under the locks (rule R102).</summary>
-    /// <param name="recalled">
-    /// For each key that the transaction may write, the result of searching its dropped operation ids (rule R108).
-    /// </param>
-    /// <returns>Null if it is certain that no earlier request has committed.</returns>
-    public static Outcome? Earlier(
-        TransactionPlan plan, ChangeAttempt stamp, Entry[] entries, Dictionary<int, Outcome?>? recalled = null)
-    {
-        if (stamp.Change.Fingerprint == 0) return null;
-        var found = plan.MayWrite.Select(i => entries[i].Find(stamp.Change.Id)).OfType<AppliedChange>().ToList();
-        if (found.Any(applied => !stamp.Change.IsRequestOf(applied))) return new Outcome.IdempotencyMismatch();
-        var kept = recalled?.Values.Select(result => (result as Outcome.Committed)?.Value)
-            ?? found.Select(applied => applied.Value);
-        if (kept.OfType<Value>().ToList() is [_, ..] receipts)
-            return plan.JoinReceipts(receipts) is { } receipt
-                ? new Outcome.Committed(0, false) { Value = receipt }
-                : Outcome.Forgotten;
-
-        // If the id was found without its stored result, or the keys may have dropped the id, running the transaction
-        // again could commit it twice.
-        return found.Count == 0 && (plan.IsRuledOut?.Invoke(IsUntouched) ?? plan.MayWrite.All(IsUntouched))
-            ? null
-            : Outcome.Forgotten;
-
-        bool IsUntouched(int index) =>
-            recalled is null ? !stamp.MayBeDroppedBy(entries[index]) : recalled[index] is null;
-    }
-
-    /// <summary>Looks for an earlier attempt of a request in the entry of its receipt key (rule R180).</summary>
-    /// <returns>Committed with the stored answer as its value, or a mismatch; null if no answer is stored.</returns>
-    public static Outcome? AnswerIn(Entry receipt, Change request) =>
-        (receipt.Find(RejectionId(request)) ?? receipt.Find(request.Id)) switch
-        {
-            { } other when other.Fingerprint != request.Fingerprint => new Outcome.IdempotencyMismatch(),
-            { Value: { } answer } => new Outcome.Committed(0, false) { Value = answer },
-            _ => null,
-        };
-
-    /// <summary>
-    /// The id under which a receipt key records a request that changed nothing. It includes the fingerprint, so a
-    /// corrected request may use the same idempotency key.
-    /// </summary>
-    private static OperationId RejectionId(Change request) =>
-        request.Id with { Low = request.Id.Low ^ request.Fingerprint };
-
-    /// <summary>
-    /// Records in each key's <see cref="KeyState.MayHaveLost"/> the retries whose earlier attempts the key may no
-    /// longer remember.
-    /// </summary>
-    public static void MarkLosses(IReadOnlyList<ChangeAttempt> requests, Entry[] entries, KeyState[] states)
-    {
-        if (!requests.Any(request => request.Change.IsRetry)) return;
-        foreach (var (i, entry) in entries.Index())
-            states[i] = states[i] with
-            {
-                MayHaveLost = [.. requests.Where(one => one.MayBeDroppedBy(entry)).Select(lost => lost.Change.Id)],
-            };
-    }
-
     /// <summary>
     /// Builds the writes for the commit record, with the results that a retry will get. If the results do not fit into
     /// the record, they are omitted, and a retry gets the outcome "forgotten".
@@ -139,7 +80,7 @@ public static class TransactionRules
             var (request, entry) = (stamp.Change, entries[update.Index]);
             var isRejected = update.Index == plan.ReceiptIndex && updates.Count == 1;
             var applied = new AppliedChange(
-                isRejected ? RejectionId(request) : request.Id, entry.Revision + 1, entry.IsTombstone,
+                isRejected ? EarlierCommits.RejectionId(request) : request.Id, entry.Revision + 1, entry.IsTombstone,
                 request.Fingerprint, update.Result?.Number, stamp.LastSentBy.Milliseconds);
             if (update.Result is { Value: var returned })
                 return applied with { ReturnedValue = returned is not null, Value = kept is null ? null : returned };

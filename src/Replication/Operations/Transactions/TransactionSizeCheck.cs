@@ -1,3 +1,4 @@
+using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Operations.Reads;
@@ -10,7 +11,9 @@ namespace OrleansKv.Replication.Operations.Transactions;
 /// Measures the keys of a transaction before they are locked. Each lock carries its whole entry, so a thousand locks
 /// could load a gigabyte before the first one is answered.
 /// </summary>
-internal sealed class TransactionSizeCheck(ClusterContext cluster, Replica replica, OwnerClient ownerClient)
+internal sealed class TransactionSizeCheck(
+    OperationClock clock, StoreTime storeTime, Refusals refusals, QuorumReader quorumReader, LockResolver locks,
+    Replica replica, OwnerClient ownerClient)
 {
     /// <summary>Rows fetched in parallel for measuring: few enough that large ones stay in the cache.</summary>
     private const int FetchedTogether = 8;
@@ -20,7 +23,7 @@ internal sealed class TransactionSizeCheck(ClusterContext cluster, Replica repli
     public async ValueTask<Outcome?> RefusalAsync(TransactionPlan plan, Deadline deadline)
     {
         if (plan.Keys.Count <= plan.MaxLockedBytes / Limits.ValueBytes) return null;
-        var size = new Size(plan, cluster.StoreTime.Median.Earliest);
+        var size = new Size(plan, storeTime.Median.Earliest);
         foreach (var (index, key) in plan.Keys.Index())
         {
             if (replica.Rows.IsCold(key) && !await FetchAsync(plan.Keys.Skip(index).Take(FetchedTogether), deadline))
@@ -36,11 +39,11 @@ internal sealed class TransactionSizeCheck(ClusterContext cluster, Replica repli
     /// <summary>Measures the chosen entries, and stops as soon as they are too large.</summary>
     private async Task<Outcome?> ConfirmAsync(TransactionPlan plan, Deadline deadline)
     {
-        var size = new Size(plan, cluster.StoreTime.Median.Earliest);
+        var size = new Size(plan, storeTime.Median.Earliest);
         foreach (var keys in plan.Keys.Chunk(FetchedTogether))
             foreach (var read in await Task.WhenAll(keys.Select(key => ReadAsync(key, deadline))))
             {
-                if (read is null) return cluster.Refusals.Unanswered;
+                if (read is null) return refusals.Unanswered;
                 if (read.Entry is { } chosen) size.Add(new(chosen));
                 if (size.Refusal is { } refusal) return refusal;
             }
@@ -52,15 +55,15 @@ internal sealed class TransactionSizeCheck(ClusterContext cluster, Replica repli
     {
         var read = await ChosenAsync();
         if (read?.Entry is not { Lock: not null } locked) return read;
-        return await LockResolver.VisibleAsync(cluster, key, locked, deadline, ChosenAsync);
+        return await locks.VisibleAsync(key, locked, deadline, ChosenAsync);
 
-        async Task<ProvenEntry?> ChosenAsync() => await QuorumRead.RunAsync(cluster, key, deadline)
+        async Task<ProvenEntry?> ChosenAsync() => await quorumReader.ReadAsync(key, deadline)
             ?? (await ownerClient.StepAsync(key, null, deadline)).Proven;
     }
 
     private async Task<bool> FetchAsync(IEnumerable<Key> keys, Deadline deadline)
     {
-        var fetched = await Task.WhenAll(keys.Select(key => replica.Rows.FetchAsync(key, cluster.Clock, deadline)));
+        var fetched = await Task.WhenAll(keys.Select(key => replica.Rows.FetchAsync(key, clock, deadline)));
         return !fetched.Contains(false);
     }
 

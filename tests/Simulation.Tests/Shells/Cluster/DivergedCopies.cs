@@ -78,8 +78,8 @@ internal sealed class DivergedCopies(ShellWorld world)
     public static void ReadAsOlderRelease(ReplicaHost host, Key key)
     {
         var read = new Request.Read(key, host.Replica.Store.State.Epoch, Ballot.None);
-        var epoch = host.Cluster.Terms.ConfigurationEpoch;
-        foreach (var peer in host.Cluster.Replicas.Links.Skip(1))
+        var epoch = host.Services.Terms.ConfigurationEpoch;
+        foreach (var peer in host.Replicas.Links.Skip(1))
         {
             peer.Send(new PeerRequest.Protocol(read) { ConfigurationEpoch = epoch }, _ => { });
             peer.Send(new PeerRequest.GrainRead(read) { ConfigurationEpoch = epoch }, _ => { });

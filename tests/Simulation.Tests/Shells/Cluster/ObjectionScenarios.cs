@@ -110,7 +110,8 @@ internal static class ObjectionScenarios
         StartAOn(stage, copies[0]);
         stage.Crash("B");
         stage.Pass(AWhile);
-        if (stage['A'].Host!.Cluster.Node.HasVote) throw new Violation(null, "a copy that no peer has confirmed votes");
+        if (stage['A'].Host!.Services.Role.HasVote)
+            throw new Violation(null, "a copy that no peer has confirmed votes");
     }
 
     /// <summary>A test cluster without a copy of A has added D, which greets A from its own address.</summary>

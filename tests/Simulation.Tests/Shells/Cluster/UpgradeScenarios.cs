@@ -91,7 +91,7 @@ internal static class UpgradeScenarios
         var key = Begin(stage, "ABCD");
         stage.World.Loses = request => request is PeerRequest.Highest or PeerRequest.Heads { Seal: not null };
         stage.Begin('A', VoterChange.To(Stage.Set("ABC")));
-        stage.Until("all know of the change", () => "BC".All(name => stage[name].Host!.Cluster.Node.HasVote));
+        stage.Until("all know of the change", () => "BC".All(name => stage[name].Host!.Services.Role.HasVote));
         Upgrade(stage, "A");
         ExpectWaiting(stage, 'A', ProblemCodes.OlderNodes);
         stage.Crash("BC");
@@ -140,7 +140,7 @@ internal static class UpgradeScenarios
         var (key, disk) = (stage.World.Keys[0], stage[name].Disk.Content);
         stage.Pass(AWhile);
         if (disk.Level != OldLevel) throw new Violation(null, $"the older release cannot open the disk of {name}");
-        if (stage[name].Host!.Cluster.Node.HasVote) throw new Violation(null, $"{name} votes with an older disk");
+        if (stage[name].Host!.Services.Role.HasVote) throw new Violation(null, $"{name} votes with an older disk");
         if (stage[name].Host!.Status is var status && status.ProblemCode != code)
             throw new Violation(null, $"{name} reports that {status.Problem}");
         foreach (var consistency in Enum.GetValues<Consistency>())

@@ -155,7 +155,7 @@ internal static class VoterChangeScenarios
         {
             for (var value = 1; ; value++)
             {
-                var (key, id) = (Key.From($"{host.Cluster.Self}{value}"), stage.World.NewId());
+                var (key, id) = (Key.From($"{host.Self}{value}"), stage.World.NewId());
                 var written = await host.Store.ChangeAsync(key, Change.Set(id, Attempt.ValueOf(value)), default);
                 if (written is Outcome.Committed) continue;
                 ends.Add((key, written));
@@ -258,7 +258,7 @@ internal static class VoterChangeScenarios
         {
             stage.Pass(1000);
             stage.Crash(away);
-            if (stage.Ask(at, host => host.Operations.Keys.GetAsync(key, host.Cluster.Clock.Deadline))
+            if (stage.Ask(at, host => host.Operations.Keys.GetAsync(key, host.Clock.Deadline))
                 is ReadResult.Found)
                 throw new Violation(key, $"{at} reads without {away}");
             stage.Start(away);

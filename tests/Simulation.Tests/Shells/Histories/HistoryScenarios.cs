@@ -50,7 +50,7 @@ internal static class HistoryScenarios
             ?? throw new Violation(key, "a history is not served");
 
     public static T Call<T>(this TransactionScript s, Func<StoreEngine, ValueTask<Result<T>>> call) => s.Do(
-        s.A, async host => await call(new(host.Store, host.Watches, host.Ids, new(), host.Cluster.StoreTime))) switch
+        s.A, async host => await call(new(host.Store, host.Watches, host.Ids, new(), host.StoreTime))) switch
     {
         { Refusal: { } refusal } => throw new Violation(null, refusal.Message),
         var result => result.Value,
@@ -71,7 +71,7 @@ internal static class HistoryScenarios
     private static void PutAt(this TransactionScript s, ShellNode node, int value)
     {
         var put = Change.Set(s.World.NewId(), Attempt.ValueOf(value));
-        var result = s.Do(node, host => host.Operations.Keys.ChangeAsync(s.X, put, host.Cluster.Clock.Deadline));
+        var result = s.Do(node, host => host.Operations.Keys.ChangeAsync(s.X, put, host.Clock.Deadline));
         Expect(true, result is Outcome.Committed, $"a put ends as {result}");
     }
 
@@ -97,7 +97,7 @@ internal static class HistoryScenarios
         s.Pass(2 * Suspicion);
         s.Keep("", 5);
         s.World.Heal();
-        s.Until("C has a pong", () => s.C.Host!.Cluster.Replicas.Links.Any(link => link.Policies?.Stored > 0));
+        s.Until("C has a pong", () => s.C.Host!.Replicas.Links.Any(link => link.Policies?.Stored > 0));
         s.PutAt(s.C, 2);
         s.Shows(s.X, "2 1 None");
     }
@@ -134,10 +134,11 @@ internal static class HistoryScenarios
     {
         s.Keep("", 1);
         var put = new ChangeAttempt(Change.Set(s.World.NewId(), Attempt.ValueOf(4)));
-        var stale = s.Do(s.B, host => host.Cluster.WithPolicyAsync(s.X, put, host.Cluster.Clock.Deadline).AsTask());
+        var stale = s.Do(
+            s.B, host => host.Services.PolicyReader.WithPolicyAsync(s.X, put, host.Clock.Deadline).AsTask());
         s.Keep("", 5);
         s.PutAll(s.X, 1, 2, 3);
-        s.Do(s.B, host => host.Proposers.ProposeAsync(s.X, stale, host.Cluster.Clock.Deadline));
+        s.Do(s.B, host => host.Proposers.ProposeAsync(s.X, stale, host.Clock.Deadline));
         s.Shows(s.X, "4 3 2 1 None");
     }
 

@@ -52,7 +52,7 @@ internal static class RestoreScenarios
         Outcome PutAt(ShellNode node)
         {
             var put = Change.Set(s.World.NewId(), Attempt.ValueOf(1));
-            return s.Do(node, host => host.Operations.Keys.ChangeAsync(s.X, put, host.Cluster.Clock.Deadline));
+            return s.Do(node, host => host.Operations.Keys.ChangeAsync(s.X, put, host.Clock.Deadline));
         }
     }
 
@@ -79,7 +79,7 @@ internal static class RestoreScenarios
         foreach (var node in s.World.Nodes) Expect(null, Check(node), $"the refusal of that client at {node.Id}");
 
         Refusal? Check(ShellNode node) => s.Do(node, async host =>
-            await new StoreEngine(host.Store, host.Watches, host.Ids, new(), host.Cluster.StoreTime)
+            await new StoreEngine(host.Store, host.Watches, host.Ids, new(), host.StoreTime)
                 .CheckDataIdAsync(Saved, application: null));
     }
 

@@ -23,7 +23,8 @@ internal sealed class ShellSilo : IKeyGrains
     public ShellSilo(ShellWorld world, Process process, ReplicaHost host)
     {
         (_world, _process, _host) = (world, process, host);
-        _duplicates = new(host.Cluster, host.Replica, Limits.IdleProposerBytes);
+        _duplicates = new(
+            host.Replicas, key => host.Services.ProposerFactory.Create(key, host.Replica), Limits.IdleProposerBytes);
         host.Proposers.Attach(this);
         if (world.Plan.ViewEvery > 0) ChangeView();
     }

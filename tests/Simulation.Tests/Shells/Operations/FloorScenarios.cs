@@ -53,11 +53,12 @@ internal static class FloorScenarios
     /// <returns>New keys of A's share.</returns>
     private static Key[] RaiseWithoutA(TransactionScript s, Func<bool> isBack)
     {
-        s.Until("A has a share term", () => s.A.Host!.Cluster.Share is not null);
-        var all = s.B.Host!.Cluster;
-        var withoutA = all.With(new WithoutNode(all.Replicas, s.A.Id, isBack), all.Terms, all.Node);
-        var page =
-            s.Do(s.B, host => new FloorRaise(withoutA, host.Operations.Keys, Floor, "").RunAsync(null, default));
+        s.Until("A has a share term", () => s.A.Host!.Services.OwnShare.Term is not null);
+        var b = s.B.Host!.Services;
+        var withoutA = new ReplicaSet(new WithoutNode(b.Replicas, s.A.Id, isBack), b.Terms, b.Role, b.Clock);
+        var raise = new FloorRaise(
+            b.Role, withoutA, b.Terms, b.Clock, b.StoreTime, b.ProposerFactory, s.B.Host.Operations.Keys, Floor, "");
+        var page = s.Do(s.B, _ => raise.RunAsync(null, default));
         Expect((null, 0L), (page.Error, s.A.Disk.Content.State.Floor.Revision), "a raise that A has missed");
         Expect($"{s.A.Id}", string.Join(' ', page.Unreached), "the nodes that the raise did not reach");
         return [.. Enumerable.Range(0, 99).Select(i => Key.From($"new{i}")).Where(key => s.World.OwnerOf(key) == s.A)];
@@ -73,7 +74,7 @@ internal static class FloorScenarios
     /// <summary>A is never sent the floor, but the others rule out what it writes below it (rule R191).</summary>
     private static void ARaisedFloorHoldsForANodeThatWasCutOff(TransactionScript s)
     {
-        s.Until("A has a share term", () => s.A.Host!.Cluster.Share is not null);
+        s.Until("A has a share term", () => s.A.Host!.Services.OwnShare.Term is not null);
         var key = Enumerable.Range(0, 99).Select(i => Key.From($"new{i}")).First(key => s.World.OwnerOf(key) == s.A);
         s.World.Cut(s.A.Id, s.B.Id);
         s.World.Cut(s.A.Id, s.C.Id);

@@ -134,10 +134,10 @@ internal static class OwnerScenarios
         }
     }
 
-    private static long GrainGets(ShellNode node) => node.Host!.Cluster.Rounds.ReadGets().First().Value;
+    private static long GrainGets(ShellNode node) => node.Host!.Services.Rounds.ReadGets().First().Value;
 
     /// <summary>The reads and confirms of all nodes.</summary>
     private static long Rounds(TransactionScript s) => s.World.Nodes
-        .SelectMany(node => node.Host!.Cluster.Rounds.Read())
+        .SelectMany(node => node.Host!.Services.Rounds.Read())
         .Where(count => count.Tags[0].Value is "read" or "confirm").Sum(count => count.Value);
 }

@@ -6,7 +6,7 @@ namespace OrleansKv.Simulation;
 internal static class Requests
 {
     /// <summary>The stamp of a request that reaches the host now.</summary>
-    public static Arrival Arrive(this ReplicaHost host) => Arrival.Now(host.Cluster.Time);
+    public static Arrival Arrive(this ReplicaHost host) => Arrival.Now(host.Clock.Time);
 
     /// <summary>The change with a time to live.</summary>
     public static Change Lasting(this Change change, long milliseconds) =>

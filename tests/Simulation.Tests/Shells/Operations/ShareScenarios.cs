@@ -32,7 +32,8 @@ internal static class ShareScenarios
     private static Key[] KeysOf(TransactionScript s, ShellNode owner)
     {
         s.Until("all have share terms", () =>
-            s.World.Nodes.Select(node => node.Host!.Cluster).All(node => node.Share?.IsValid(node.Terms) == true));
+            s.World.Nodes.Select(node => node.Host!.Services).All(
+                node => node.OwnShare.Term?.IsValid(node.Terms) == true));
         var keys = Enumerable.Range(0, 99).Select(i => Applications.Stored("shop", Key.From($"k{i}")));
         return [.. keys.Where(key => s.World.OwnerOf(key) == owner)];
     }
@@ -103,11 +104,11 @@ internal static class ShareScenarios
     /// </summary>
     private static void AnOwnerBuildsOnAWriteThatItMissed(TransactionScript s)
     {
-        var (key, owner) = (KeysOf(s, s.B)[0], s.B.Host!.Cluster);
+        var (key, owner) = (KeysOf(s, s.B)[0], s.B.Host!.Services);
         s.World.DelaysReply = request => request is PeerRequest.Entries ? 150 : 0;
-        s.Deliver(Written(s, key, owner.Share!.Request.Ballot.TermOfKey(99).Next()), s.A, s.C);
-        owner.Share = null;
-        s.Until("B has a new share term", () => owner.Share is not null);
+        s.Deliver(Written(s, key, owner.OwnShare.Term!.Request.Ballot.TermOfKey(99).Next()), s.A, s.C);
+        owner.OwnShare.Term = null;
+        s.Until("B has a new share term", () => owner.OwnShare.Term is not null);
         Expect(8, s.Put(key, 2), "the next revision");
     }
 
@@ -119,7 +120,7 @@ internal static class ShareScenarios
     {
         s.World.PreventsReconciling = true;
         var key = Enumerable.Range(0, 99).Select(i => Key.From($"c{i}")).First(one => s.World.OwnerOf(one) == s.A);
-        var owner = s.A.Host!.Cluster;
+        var owner = s.A.Host!.Services;
         s.Put(s.X, 1);
         s.Clear();
         s.Until("B erases, which it does once a second", () => s.B.Disk.Content.Read(s.X) is null);
@@ -136,7 +137,7 @@ internal static class ShareScenarios
         s.Deliver(new Request.Prepare(key, 3, rival), s.B);
         s.Deliver(Written(s, key, rival.Next(), epoch: 3, revision: 8), s.B);
         s.World.HidesChanges = false;
-        s.Until("A has a share term", () => owner.Share?.Request.Epoch == 3);
+        s.Until("A has a share term", () => owner.OwnShare.Term?.Request.Epoch == 3);
 
         s.BeginPut(key, 2);
         s.Until("A has the key", () => s.A.Disk.Content.Read(key)?.Entry is not null);
@@ -152,7 +153,7 @@ internal static class ShareScenarios
         var key = KeysOf(s, s.B)[0];
         Put(s, key, 1);
         var late = Written(s, key, s.B.Disk.Content.Read(key)!.Accepted.Next());
-        s.B.Host!.Cluster.Share = null;
+        s.B.Host!.Services.OwnShare.Term = null;
         KeysOf(s, s.B);
         s.Deliver(late, s.B);
         Expect(false, s.B.Disk.Content.Read(key)!.Accepted == late.Ballot, "it is stored");
@@ -160,13 +161,13 @@ internal static class ShareScenarios
 
     private static void ARivalForOneKeyLeavesTheShareTerm(TransactionScript s)
     {
-        var (keys, share) = (KeysOf(s, s.B), s.B.Host!.Cluster.Share);
+        var (keys, share) = (KeysOf(s, s.B), s.B.Host!.Services.OwnShare.Term);
         s.Deliver(new Request.Prepare(keys[0], ClearEpochs.OfSystemKeys, new(999, s.C.Id, 1, 0)), s.A, s.C);
         var put = Change.Set(s.World.NewId(), Attempt.ValueOf(1));
         s.Do(s.B, host => host.Store.ChangeAsync(keys[0], put, default).AsTask());
         s.Pass(500);
         Expect(true, s.A.Disk.Content.Read(keys[0])!.Accepted.Counter > 999, "the key was prepared");
-        Expect(share, s.B.Host.Cluster.Share, "the share term");
+        Expect(share, s.B.Host.Services.OwnShare.Term, "the share term");
         Expect((s.B.Id, true), Put(s, keys[1], 1), "the write of another key");
     }
 
@@ -175,7 +176,7 @@ internal static class ShareScenarios
         var keys = KeysOf(s, s.B);
         s.Deliver(new Request.Seal(1, new Ballot(999, s.C.Id, 1, 0).Seal(), 0), s.A, s.C);
         Expect((s.B.Id, false), Put(s, keys[0], 1), "a write below the seal");
-        s.Until("B has a higher share term", () => s.B.Host!.Cluster.Share?.Request.Ballot.Counter > 999);
+        s.Until("B has a higher share term", () => s.B.Host!.Services.OwnShare.Term?.Request.Ballot.Counter > 999);
         Expect((s.B.Id, true), Put(s, keys[1], 1), "the write of another key");
     }
 
@@ -214,10 +215,10 @@ internal static class ShareScenarios
         var key = KeysOf(s, s.A)[0];
         s.Put(key, 1);
         var rival = Change.Set(s.World.NewId(), Attempt.ValueOf(2));
-        s.Do(s.B, host => host.Operations.Keys.ChangeAsync(key, rival, host.Cluster.Clock.Deadline));
+        s.Do(s.B, host => host.Operations.Keys.ChangeAsync(key, rival, host.Clock.Deadline));
         s.Pass(20);
-        s.A.Host!.Cluster.Share = null;
-        s.Until("the term is renewed", () => s.A.Host.Cluster.Share is not null);
+        s.A.Host!.Services.OwnShare.Term = null;
+        s.Until("the term is renewed", () => s.A.Host.Services.OwnShare.Term is not null);
         Expect((s.A.Id, true), Put(s, key, 3), "the next write");
         Expect(3, s.Chosen(key).Revision, "its revision");
     }
@@ -229,7 +230,7 @@ internal static class ShareScenarios
         s.Pass(20);
         var (release, commits) = (s.A.Disk.Content.Read(s.X)!.Accepted.Next(), s.A.Host!.Replica.CommitsBegun);
         var accept = new Request.Accept(s.X, 1, release, held with { Lock = null }) { CanWait = true };
-        var stored = s.Begin(s.A, host => host.Replica.HandleCopyAsync(accept, host.Cluster.Terms.ConfigurationEpoch));
+        var stored = s.Begin(s.A, host => host.Replica.HandleCopyAsync(accept, host.Services.Terms.ConfigurationEpoch));
         s.Pass(1);
         Expect(commits, s.A.Host.Replica.CommitsBegun, "the commits after a millisecond");
         Expect(Reply.Acceptance.Instance, stored(), "the answer");

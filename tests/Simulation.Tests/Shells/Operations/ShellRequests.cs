@@ -25,11 +25,11 @@ internal sealed class ShellRequests(ShellWorld world)
             world, attempt, result => End(result, received), () => End(new Outcome.Unknown("No answer."), 0));
         call.Send(node, Patience(), isRouted ? null : Limit, host =>
         {
-            received = host.Cluster.StoreTime.Median.Earliest;
+            received = host.StoreTime.Median.Earliest;
             return isRouted
                 ? host.Store.ChangeAsync(key, change, CancellationToken.None).AsTask()
-                : host.Operations.Keys.ChangeAsync(key, host.Cluster.RetryLog.WithSentAfter(change, host.Arrive()),
-                    host.Cluster.Clock.Deadline);
+                : host.Operations.Keys.ChangeAsync(key, host.Services.RetryDates.WithSentAfter(change, host.Arrive()),
+                    host.Clock.Deadline);
         });
 
         void End(Outcome result, long at)
@@ -69,7 +69,7 @@ internal sealed class ShellRequests(ShellWorld world)
             world, attempt, End, () => End(new ReadResult.Unavailable("No answer.")));
         call.Send(node, Patience(), isRouted ? null : Limit, host => isRouted
             ? host.Store.GetAsync(key, Consistency.Linearizable, CancellationToken.None).AsTask()
-            : host.Operations.Keys.GetAsync(key, host.Cluster.Clock.Deadline));
+            : host.Operations.Keys.GetAsync(key, host.Clock.Deadline));
 
         void End(ReadResult result)
         {

@@ -81,7 +81,7 @@ internal static class DigestScenarios
     }
 
     private static long? Count(TransactionScript s, string prefix) =>
-        s.Do(s.A, host => QuorumPage.TryCountAllAsync(host.Cluster, KeySelection.Of(new(prefix, null, 1))));
+        s.Do(s.A, host => host.Services.QuorumPages.TryCountAllAsync(KeySelection.Of(new(prefix, null, 1))));
 
     /// <summary>The prefix keeps the slots of transactions out of the page.</summary>
     private static string? Saved(TransactionScript s)

@@ -49,7 +49,7 @@ internal static class GroupScenarios
     /// <returns>Their results; null for an exception.</returns>
     private static Outcome?[] Together(this TransactionScript s, params TransactionPlan[] plans)
     {
-        s.Do(s.A, host => host.Cluster.ReadRetryLogAsync(host.Cluster.Clock.Deadline));
+        s.Do(s.A, host => host.Services.RetryLogRounds.ReadAsync(host.Clock.Deadline));
         var ends = plans.Prepend(s.Writes(_ => null)).Select(plan => s.Begin(s.A, async host =>
         {
             try
@@ -93,7 +93,7 @@ internal static class GroupScenarios
 
         Func<Entry> Lock(SlotExecution one) => s.Begin(s.B, async host => (await host.Operations.OwnerClient.StepAsync(
             s.X, new LockStep.Take(new(one, s.World.EarliestClock) { Span = Limits.BatchChanges }),
-            host.Cluster.Clock.Deadline)).Entry!);
+            host.Clock.Deadline)).Entry!);
     }
 
     /// <summary>Three members have committed on X and Y, and only X is released.</summary>

@@ -50,7 +50,8 @@ internal sealed class TransactionClient(ShellWorld world, int number)
     private void Try(Shape shape, List<Transcribed> sent, long since, OperationId? id = null)
     {
         if (id is null) (id, since) = (world.NewId(), world.Now);
-        var identity = new Change(id.Value, null, default) { Fingerprint = 7, RepeatAge = TimeSpan.FromMilliseconds(world.Now - since) };
+        var identity = new Change(id.Value, null, default) { Fingerprint = 7, RepeatAge = TimeSpan.FromMilliseconds(
+            world.Now - since) };
         Transact(shape, sent, identity, result =>
         {
             if (result is Outcome.Unknown { IsForgotten: false } && sent.Count < 3
@@ -69,7 +70,7 @@ internal sealed class TransactionClient(ShellWorld world, int number)
         TransactionPlan PlanFor(ReplicaHost host) => new(shape.Keys, shape.MayWrite, async (found, now) =>
         {
             var updates = Decide(shape, request, states = found, now);
-            if (world.Dice.Chance(0.1)) await host.Cluster.Clock.PauseAsync((int)world.Dice.Around(50), default);
+            if (world.Dice.Chance(0.1)) await host.Clock.PauseAsync((int)world.Dice.Around(50), default);
             return new(updates, new[] { receipt });
         })
         {

@@ -101,13 +101,13 @@ internal static class TransactionScenarios
     private static void AnUnknownCommitIsSettled(TransactionScript s)
     {
         var lease =
-            s.Do(s.C, host => host.Operations.Transactions.Slots.TakeAsync(host.Cluster.Clock.Deadline).AsTask())!;
+            s.Do(s.C, host => host.Operations.Transactions.Slots.TakeAsync(host.Clock.Deadline).AsTask())!;
         var write = s.WriteOf(s.Lock(lease.Execution, s.X), 1);
         var record = LockCodec.WriteRecord(new Dictionary<Key, LockedWrite> { [s.X] = write })!;
         s.A.Process!.Pause(60);
         s.B.Process!.Pause(60);
         var (_, hasWon) = s.Do(s.C, host =>
-            host.Operations.Transactions.Slots.DecideAsync(lease.Execution, record, new(host.Cluster.Clock.Now + 30)));
+            host.Operations.Transactions.Slots.DecideAsync(lease.Execution, record, new(host.Clock.Now + 30)));
         s.Pass(100);
         Expect(s.Get(s.X) == "1", hasWon, "the commit has won");
     }
@@ -139,10 +139,10 @@ internal static class TransactionScenarios
         s.World.OwnerOf(key).Process!.Pause(Suspicion / 2);
         finish();
         var next =
-            s.Do(s.C, host => host.Operations.Transactions.Slots.TakeAsync(host.Cluster.Clock.Deadline).AsTask())!;
+            s.Do(s.C, host => host.Operations.Transactions.Slots.TakeAsync(host.Clock.Deadline).AsTask())!;
         s.Do(s.C, host =>
             host.Operations.Transactions.Slots.DecideAsync(next.Execution, SlotState.Empty,
-                host.Cluster.Clock.Deadline));
+                host.Clock.Deadline));
         var read = s.Do(s.C, host => host.Store.GetAsync(key, Consistency.Linearizable, default).AsTask());
         Expect(true, read is ReadResult.Found, "the acknowledged write is there");
     }
@@ -154,15 +154,17 @@ internal static class TransactionScenarios
         var open = s.Open(1);
         var late = s.WriteOf(s.Lock(open, s.Y), 2);
         for (var i = 0; i < 2; i++)
-            s.Do(s.C, host => host.Operations.Transactions.Slots.TakeAsync(host.Cluster.Clock.Deadline).AsTask());
+            s.Do(s.C, host => host.Operations.Transactions.Slots.TakeAsync(host.Clock.Deadline).AsTask());
         Expect(("1", false), (s.Get(s.X), s.Commit(open, s.Y, late)), "X, and whether the late commit wins");
     }
 
     private static void AnUnknownOpeningIsRepeated(TransactionScript s)
     {
         var lease = s.Do(s.C, host =>
-            new SlotPool(host.Cluster, host.Operations.OwnerClient, new LosesFirstChange(host.Proposers))
-                .TakeAsync(host.Cluster.Clock.Deadline).AsTask());
+            new SlotPool(
+                host.Replicas, host.Clock, host.Ids, host.Services.Locks, host.Operations.OwnerClient,
+                new LosesFirstChange(host.Proposers))
+                .TakeAsync(host.Clock.Deadline).AsTask());
         Expect(true, lease is not null, "the slot is open");
         var write = s.WriteOf(s.Lock(lease!.Execution, s.X), 1);
         Expect((true, "1"), (s.Commit(lease.Execution, s.X, write), s.Get(s.X)), "whether its commit wins, and X");
@@ -191,7 +193,7 @@ internal static class TransactionScenarios
         foreach (var waiter in new KeyLock[] { new(young, s.World.LatestClock + 1), new(old, s.World.LatestClock) })
         {
             s.Begin(s.A, host =>
-                host.Operations.OwnerClient.StepAsync(s.X, new LockStep.Take(waiter), host.Cluster.Clock.Deadline));
+                host.Operations.OwnerClient.StepAsync(s.X, new LockStep.Take(waiter), host.Clock.Deadline));
             s.Pass(10); // so the younger one arrives first
         }
         s.BeginPut(s.X, 2);
@@ -212,9 +214,9 @@ internal static class TransactionScenarios
         var owner = Rendezvous.Owner(s.X.Text, [.. s.World.Nodes.Select(node => node.Id)]);
         s.Lock(holder, s.X);
         var waiting = s.Begin(s.World.Nodes.First(node => node.Id != owner), host =>
-            host.Operations.Keys.StepAsync(s.X, TakeFor(stray), host.Cluster.Clock.Deadline));
+            host.Operations.Keys.StepAsync(s.X, TakeFor(stray), host.Clock.Deadline));
         s.Pass(10);
-        s.Begin(s.A, host => host.Operations.OwnerClient.StepAsync(s.X, TakeFor(next), host.Cluster.Clock.Deadline));
+        s.Begin(s.A, host => host.Operations.OwnerClient.StepAsync(s.X, TakeFor(next), host.Clock.Deadline));
         s.Pass(10);
         s.Release(holder, s.X, null);
         s.Open();
@@ -259,8 +261,7 @@ internal static class TransactionScenarios
         var (attempt, locked, write) = s.Committed(s.X, 1);
         s.Release(attempt, s.X, write);
         s.Open();
-        var shown = s.Do(s.A, host => LockResolver.VisibleAsync(
-            host.Cluster, s.X, locked, host.Cluster.Clock.Deadline,
+        var shown = s.Do(s.A, host => host.Services.Locks.VisibleAsync(s.X, locked, host.Clock.Deadline,
             () => host.Operations.Keys.TryReadEntryAsync(s.X)));
         Expect("1", TransactionHistory.TextOf(shown?.Entry?.Value), "what it shows");
     }

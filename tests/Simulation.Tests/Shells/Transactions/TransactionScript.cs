@@ -73,7 +73,7 @@ internal sealed class TransactionScript
     {
         foreach (var node in nodes) node.Start();
         Until("all are ready", () =>
-            World.Nodes.All(node => node.Host is { IsReady: true, Cluster.StoreTime.Median.IsKnown: true }));
+            World.Nodes.All(node => node.Host is { IsReady: true, StoreTime.Median.IsKnown: true }));
     }
 
     public void Until(string what, Func<bool> holds)
@@ -106,11 +106,11 @@ internal sealed class TransactionScript
     public void Deliver(Request request, params ShellNode[] nodes)
     {
         foreach (var node in nodes.Length == 0 ? World.Nodes : nodes)
-            Do(node, host => host.Replica.HandleCopyAsync(request, host.Cluster.Terms.ConfigurationEpoch));
+            Do(node, host => host.Replica.HandleCopyAsync(request, host.Services.Terms.ConfigurationEpoch));
     }
 
     public Func<Outcome> BeginPut(Key key, int? value, long ttl = 0) => Begin(A, host => host.Store.ChangeAsync(
-        key, new(World.NewId(), value is { } number ? Attempt.ValueOf(number) : null, default) { TimeToLive = TimeSpan.FromMilliseconds(ttl) },
+        key, new Change(World.NewId(), value is { } number ? Attempt.ValueOf(number) : null, default).Lasting(ttl),
         CancellationToken.None).AsTask());
 
     /// <returns>Its revision.</returns>
@@ -165,7 +165,7 @@ internal sealed class TransactionScript
 
     /// <returns>Whether the commit was chosen.</returns>
     public bool Commit(SlotExecution attempt, Dictionary<Key, LockedWrite> record) =>
-        Propose(attempt, LockResolver.Decision(B.Host!.Cluster, attempt, LockCodec.WriteRecord(record)!))
+        Propose(attempt, B.Host!.Services.Locks.Decision(attempt, LockCodec.WriteRecord(record)!))
             .Result is Outcome.Committed;
 
     public bool Commit(SlotExecution attempt, Key key, LockedWrite write) => Commit(attempt, new() { [key] = write });
@@ -185,8 +185,8 @@ internal sealed class TransactionScript
     public Entry Chosen(Key key) => Step(key, null).Entry!;
 
     private Proposed Step(Key key, LockStep? step) =>
-        Do(B, host => host.Operations.OwnerClient.StepAsync(key, step, host.Cluster.Clock.Deadline));
+        Do(B, host => host.Operations.OwnerClient.StepAsync(key, step, host.Clock.Deadline));
 
     private Proposed Propose(SlotExecution attempt, Change change) =>
-        Do(B, host => host.Proposers.ProposeAsync(attempt.SlotKey, change, host.Cluster.Clock.Deadline));
+        Do(B, host => host.Proposers.ProposeAsync(attempt.SlotKey, change, host.Clock.Deadline));
 }

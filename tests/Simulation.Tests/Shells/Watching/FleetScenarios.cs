@@ -118,13 +118,14 @@ internal static class FleetScenarios
 
     private static void ListingsShareAReadThatBeginsAfterThem(TransactionScript s)
     {
-        var cluster = s.C.Host!.Cluster;
+        var c = s.C.Host!.Services;
         var reads = 0;
-        var pages = new SharedPages(cluster.Time, async (keys, values, bytes) =>
+        var pages = new SharedPages(c.Clock.Time, async (keys, values, bytes) =>
         {
             reads++;
-            var page = await new QuorumScan(cluster).NextPresentAsync(keys, values, bytes);
-            await cluster.Clock.PauseAsync(400, CancellationToken.None);
+            var page = await new QuorumScan(
+                c.Replicas, c.Terms, c.Clock, c.QuorumPages).NextPresentAsync(keys, values, bytes);
+            await c.Clock.PauseAsync(400, CancellationToken.None);
             return page;
         });
         var early = BeginListing();

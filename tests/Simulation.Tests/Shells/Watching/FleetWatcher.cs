@@ -44,7 +44,7 @@ internal sealed class FleetWatcher(TransactionScript script, WatchQuery query)
         {
             left.ThrowIfCancellationRequested();
             Receive(received);
-            if (Slowness > 0) await host.Cluster.Clock.PauseAsync(Slowness, CancellationToken.None);
+            if (Slowness > 0) await host.Clock.PauseAsync(Slowness, CancellationToken.None);
         }
         return true;
     }

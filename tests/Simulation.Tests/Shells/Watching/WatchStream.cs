@@ -61,7 +61,7 @@ internal sealed class WatchStream(ShellWorld world, Action<WatchEvent> receive)
 
     private async Task PauseAsync(ReplicaHost host, long time)
     {
-        await host.Cluster.Clock.PauseAsync((int)time, _left.Token);
+        await host.Clock.PauseAsync((int)time, _left.Token);
         _left.Token.ThrowIfCancellationRequested();
     }
 
