@@ -3,8 +3,8 @@ using Orleans.Runtime;
 using OrleansKv.Consensus;
 using OrleansKv.Grains.Placement;
 using OrleansKv.Replication;
-using OrleansKv.Replication.Operations.Proposing;
-using OrleansKv.Replication.Operations.Reads;
+using OrleansKv.Replication.Proposing;
+using OrleansKv.Replication.Reads;
 
 namespace OrleansKv.Grains;
 

@@ -1,5 +1,5 @@
-using OrleansKv.Replication.Operations.Proposing;
-using OrleansKv.Replication.Operations.Reads;
+using OrleansKv.Replication.Proposing;
+using OrleansKv.Replication.Reads;
 
 namespace OrleansKv.Grains;
 

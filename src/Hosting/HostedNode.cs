@@ -6,6 +6,7 @@ using OrleansKv.Hosting.Backups;
 using OrleansKv.Hosting.Network;
 using OrleansKv.Hosting.Options;
 using OrleansKv.Replication;
+using OrleansKv.Replication.Replicas;
 using OrleansKv.Storage;
 
 namespace OrleansKv.Hosting;

@@ -1,5 +1,6 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Clocks;
+using OrleansKv.Replication.Quorums;
 
 namespace OrleansKv.Replication;
 

@@ -1,6 +1,6 @@
-using OrleansKv.Replication.Background;
-using OrleansKv.Replication.Operations.Routing;
+using OrleansKv.Replication.CatchUp;
 using OrleansKv.Replication.Replicas;
+using OrleansKv.Replication.Routing;
 
 namespace OrleansKv.Replication;
 

@@ -2,12 +2,14 @@ using OrleansKv.Consensus;
 using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Diagnostics;
-using OrleansKv.Replication.Operations.Context;
-using OrleansKv.Replication.Operations.Listing;
-using OrleansKv.Replication.Operations.Proposing;
-using OrleansKv.Replication.Operations.Reads;
-using OrleansKv.Replication.Operations.Transactions;
+using OrleansKv.Replication.Keys;
+using OrleansKv.Replication.Listing;
 using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Policies;
+using OrleansKv.Replication.Proposing;
+using OrleansKv.Replication.Quorums;
+using OrleansKv.Replication.Reads;
+using OrleansKv.Replication.Retries;
 
 namespace OrleansKv.Replication;
 

@@ -1,9 +1,8 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Background;
 using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Operations;
-using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Proposing;
+using OrleansKv.Replication.Reconfiguring;
 using OrleansKv.Replication.Replicas;
 
 namespace OrleansKv.Replication;

@@ -1,8 +1,7 @@
 using System.Diagnostics.Metrics;
-using OrleansKv.Replication.Background;
-using OrleansKv.Replication.Operations.Transactions;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
+using OrleansKv.Replication.Transactions;
 using OrleansKv.Replication.Watching;
 using OrleansKv.Storage;
 

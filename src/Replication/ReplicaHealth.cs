@@ -1,11 +1,12 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Background;
 using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Operations.Context;
-using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Policies;
+using OrleansKv.Replication.Proposing;
+using OrleansKv.Replication.Quorums;
 using OrleansKv.Replication.Replicas;
+using OrleansKv.Replication.Retries;
 using OrleansKv.Storage;
 
 namespace OrleansKv.Replication;

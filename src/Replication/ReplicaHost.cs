@@ -1,17 +1,18 @@
 using System.Diagnostics.Metrics;
 using Microsoft.Extensions.Logging;
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Background;
+using OrleansKv.Replication.CatchUp;
 using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Diagnostics;
-using OrleansKv.Replication.Operations;
-using OrleansKv.Replication.Operations.Context;
-using OrleansKv.Replication.Operations.Maintenance;
-using OrleansKv.Replication.Operations.Proposing;
-using OrleansKv.Replication.Operations.Routing;
+using OrleansKv.Replication.Keys;
 using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Proposing;
+using OrleansKv.Replication.Quorums;
+using OrleansKv.Replication.Reconfiguring;
 using OrleansKv.Replication.Replicas;
+using OrleansKv.Replication.Restores;
+using OrleansKv.Replication.Routing;
 using OrleansKv.Replication.Watching;
 using OrleansKv.Storage;
 

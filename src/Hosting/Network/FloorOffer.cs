@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Http;
 using OrleansKv.Consensus.Binary;
 using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Proposing;
 
 namespace OrleansKv.Hosting.Network;
 

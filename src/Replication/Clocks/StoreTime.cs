@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Cluster;
 
 namespace OrleansKv.Replication.Clocks;
 

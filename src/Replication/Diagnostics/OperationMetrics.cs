@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using OrleansKv.Replication.Watching;
 
 namespace OrleansKv.Replication.Diagnostics;
 

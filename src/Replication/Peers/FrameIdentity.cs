@@ -1,5 +1,6 @@
 using OrleansKv.Consensus;
 using OrleansKv.Consensus.Binary;
+using OrleansKv.Replication.Watching;
 
 namespace OrleansKv.Replication.Peers;
 

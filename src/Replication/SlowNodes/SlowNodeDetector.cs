@@ -1,8 +1,9 @@
 using Microsoft.Extensions.Logging;
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Diagnostics;
-using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Quorums;
 using OrleansKv.Replication.Replicas;
 
 namespace OrleansKv.Replication.SlowNodes;

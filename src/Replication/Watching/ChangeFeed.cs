@@ -1,6 +1,5 @@
 using System.Threading.Channels;
 using OrleansKv.Replication.Clocks;
-using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Replicas;
 using OrleansKv.Storage;
 

@@ -1,8 +1,8 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Operations.Context;
-using OrleansKv.Replication.Operations.Proposing;
-using OrleansKv.Replication.Operations.Reads;
+using OrleansKv.Replication.Clocks;
+using OrleansKv.Replication.Keys;
 using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Quorums;
 using OrleansKv.Replication.Replicas;
 using OrleansKv.Storage;
 

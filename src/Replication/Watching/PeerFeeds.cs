@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
-using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Quorums;
 using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Watching;

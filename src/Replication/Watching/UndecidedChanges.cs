@@ -1,8 +1,8 @@
 using System.Runtime.CompilerServices;
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Operations.Context;
-using OrleansKv.Replication.Operations.Reads;
+using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Quorums;
 
 namespace OrleansKv.Replication.Watching;
 

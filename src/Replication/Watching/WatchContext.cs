@@ -1,8 +1,9 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Clocks;
-using OrleansKv.Replication.Operations.Context;
-using OrleansKv.Replication.Operations.Listing;
-using OrleansKv.Replication.Operations.Proposing;
+using OrleansKv.Replication.Listing;
+using OrleansKv.Replication.Policies;
+using OrleansKv.Replication.Proposing;
+using OrleansKv.Replication.Quorums;
 using OrleansKv.Replication.Replicas;
 using OrleansKv.Storage;
 

@@ -1,6 +1,6 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Operations.Reads;
 using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Quorums;
 
 namespace OrleansKv.Replication.Watching;
 

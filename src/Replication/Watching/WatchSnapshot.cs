@@ -1,8 +1,8 @@
 using System.Runtime.CompilerServices;
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Operations.Listing;
-using OrleansKv.Replication.Operations.Reads;
+using OrleansKv.Replication.Listing;
 using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Reads;
 
 namespace OrleansKv.Replication.Watching;
 

@@ -1,4 +1,5 @@
 using System.Threading.Channels;
+using OrleansKv.Consensus;
 
 namespace OrleansKv.Replication.Watching;
 

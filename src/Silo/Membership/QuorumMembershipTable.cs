@@ -1,6 +1,6 @@
 using Orleans.Runtime;
 using OrleansKv.Providers.Membership;
-using OrleansKv.Replication.Operations;
+using OrleansKv.Replication;
 
 namespace OrleansKv.Silo.Membership;
 

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using OrleansKv.Cluster.Tests.Support;
 using OrleansKv.Replication;
-using OrleansKv.Replication.Operations.Proposing;
 
 namespace OrleansKv.Cluster.Tests.Silos;
 

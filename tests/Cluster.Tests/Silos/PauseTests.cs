@@ -1,6 +1,6 @@
 using OrleansKv.Cluster.Tests.Support;
 using OrleansKv.Grains;
-using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.Quorums;
 
 namespace OrleansKv.Cluster.Tests.Silos;
 

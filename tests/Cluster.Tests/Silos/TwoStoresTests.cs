@@ -7,7 +7,7 @@ using Orleans.Serialization;
 using OrleansKv.Cluster.Tests.Support;
 using OrleansKv.Grains;
 using OrleansKv.Hosting.Options;
-using OrleansKv.Replication.Operations.Proposing;
+using OrleansKv.Replication.Proposing;
 using OrleansKv.Silo;
 using OrleansKv.Silo.Membership;
 

@@ -8,13 +8,13 @@ using OrleansKv.Consensus;
 using OrleansKv.Grains;
 using OrleansKv.Grains.Placement;
 using OrleansKv.Hosting.Options;
-using OrleansKv.Replication.Operations.Proposing;
+using OrleansKv.Replication.Proposing;
 using OrleansKv.Silo;
 using OrleansKv.Storage;
-using OrleansKv.TestingHost;
-using OrleansKv.TestingHost.Nodes;
 using OrleansKv.TestKit.Memory;
 using OrleansKv.TestKit.Stores;
+using OrleansKv.TestingHost;
+using OrleansKv.TestingHost.Nodes;
 
 namespace OrleansKv.Cluster.Tests.Support;
 

@@ -5,7 +5,6 @@ using OrleansKv.Api;
 using OrleansKv.Hosting;
 using OrleansKv.Replication;
 using OrleansKv.Storage;
-
 // Silos and replicas share one machine, and tests put faults into the one store: one test at a time.
 [assembly: CollectionBehavior(DisableTestParallelization = true)]
 

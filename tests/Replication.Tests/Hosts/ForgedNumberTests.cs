@@ -1,5 +1,4 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Operations.Context;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Support;
 

@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Logging;
 using OrleansKv.Backups;
 using OrleansKv.Engine;
-using OrleansKv.Replication.Operations.Proposing;
+using OrleansKv.Replication.Proposing;
 using OrleansKv.Replication.Support;
 using OrleansKv.Storage;
 

@@ -1,5 +1,6 @@
-using OrleansKv.Replication.Background;
+using OrleansKv.Replication.Deletion;
 using OrleansKv.Replication.Replicas;
+using OrleansKv.Replication.Support;
 using OrleansKv.Storage;
 using OrleansKv.TestKit.Stores;
 
@@ -11,7 +12,7 @@ public sealed class DeletedRunsTests
     [Fact]
     public async Task A_run_does_not_cover_a_value_that_listings_hide_for_now()
     {
-        using var three = new Background.ThreeReplicas();
+        using var three = new ThreeReplicas();
         var (deleted, hidden) = (Key.From("A"), Key.Existing("_/old"));
         three.OwnReplica.Runs.ShortestRun = 1;
         three.Own.Put(hidden, Samples.Accepted(1, "value"));

@@ -1,4 +1,3 @@
-using OrleansKv.Replication.Operations.Listing;
 using OrleansKv.Replication.Support;
 using OrleansKv.TestKit.Stores;
 

@@ -1,6 +1,5 @@
 using System.Threading.Channels;
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Operations.Snapshots;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
 using OrleansKv.Replication.Support;

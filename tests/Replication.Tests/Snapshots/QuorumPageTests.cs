@@ -1,4 +1,4 @@
-using OrleansKv.Replication.Operations.Listing;
+using OrleansKv.Replication.Listing;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Support;
 using OrleansKv.Storage;

@@ -1,4 +1,4 @@
-using OrleansKv.Replication.Operations.Proposing;
+using OrleansKv.Replication.Proposing;
 
 namespace OrleansKv.Replication.Support;
 

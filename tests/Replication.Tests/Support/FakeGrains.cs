@@ -1,6 +1,6 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Operations.Proposing;
-using OrleansKv.Replication.Operations.Reads;
+using OrleansKv.Replication.Proposing;
+using OrleansKv.Replication.Reads;
 
 namespace OrleansKv.Replication.Support;
 

@@ -2,10 +2,10 @@ using System.Runtime.ExceptionServices;
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Operations.Context;
-using OrleansKv.Replication.Operations.Listing;
-using OrleansKv.Replication.Operations.Proposing;
+using OrleansKv.Replication.Listing;
 using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Proposing;
+using OrleansKv.Replication.Quorums;
 using OrleansKv.Replication.Replicas;
 
 namespace OrleansKv.Replication.Support;

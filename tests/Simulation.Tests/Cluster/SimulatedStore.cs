@@ -1,5 +1,5 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Operations.Proposing;
+using OrleansKv.Replication.Keys;
 
 namespace OrleansKv.Simulation;
 

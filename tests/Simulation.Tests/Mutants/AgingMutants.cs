@@ -1,7 +1,10 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Background;
-using OrleansKv.Replication.Operations.Context;
+using OrleansKv.Replication.CatchUp;
+using OrleansKv.Replication.Deletion;
+using OrleansKv.Replication.Expiry;
 using OrleansKv.Replication.Replicas;
+using OrleansKv.Replication.Retries;
+using OrleansKv.Replication.ShareTerms;
 using OrleansKv.Simulation.Aging;
 
 namespace OrleansKv.Simulation.Mutants;

@@ -1,8 +1,8 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Background;
 using OrleansKv.Replication.Clocks;
-using OrleansKv.Replication.Operations.Context;
-using OrleansKv.Replication.Operations.Proposing;
+using OrleansKv.Replication.Expiry;
+using OrleansKv.Replication.Keys;
+using OrleansKv.Replication.Retries;
 using OrleansKv.Replication.Watching;
 using OrleansKv.Simulation.Retries;
 

@@ -1,6 +1,6 @@
-using OrleansKv.Replication.Background;
 using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Operations.Maintenance;
+using OrleansKv.Replication.Integrity;
+using OrleansKv.Replication.Keys;
 using OrleansKv.Storage;
 
 namespace OrleansKv.Simulation.Mutants;

@@ -1,7 +1,8 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Background;
-using OrleansKv.Replication.Operations.Snapshots;
 using OrleansKv.Replication.Replicas;
+using OrleansKv.Replication.ShareTerms;
+using OrleansKv.Replication.Snapshots;
+using OrleansKv.Replication.Stranded;
 using OrleansKv.Simulation.Shells;
 using OrleansKv.Simulation.Stranded;
 

@@ -1,6 +1,6 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Operations.Proposing;
-using OrleansKv.Replication.Operations.Routing;
+using OrleansKv.Replication.Retries;
+using OrleansKv.Replication.Routing;
 
 namespace OrleansKv.Simulation.Mutants;
 

@@ -1,5 +1,6 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Operations.Maintenance;
+using OrleansKv.Replication.Deletion;
+using OrleansKv.Replication.Restores;
 using OrleansKv.Simulation.Shells;
 
 namespace OrleansKv.Simulation.Mutants;

@@ -1,6 +1,6 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Operations.Proposing;
-using OrleansKv.Replication.Operations.Routing;
+using OrleansKv.Replication.Proposing;
+using OrleansKv.Replication.Routing;
 using OrleansKv.Simulation.Shells;
 
 namespace OrleansKv.Simulation.Mutants;

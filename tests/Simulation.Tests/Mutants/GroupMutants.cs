@@ -1,6 +1,6 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Operations.Snapshots;
-using OrleansKv.Replication.Operations.Transactions;
+using OrleansKv.Replication.Snapshots;
+using OrleansKv.Replication.Transactions;
 using OrleansKv.Simulation.Shells;
 
 namespace OrleansKv.Simulation.Mutants;
@@ -31,7 +31,7 @@ internal static class GroupMutants
             new(typeof(SnapshotMerge), "ResolveAsync", "return slot.Resolve(key, locked);",
                 "return locked.Lock.Span > 1 ? locked : slot.Resolve(key, locked);")),
         Wrong("an attempt is aborted early although nothing waits", "ASlowAttemptHasItsTime",
-            new(typeof(Replication.Background.Expirer), "EndLockAsync", ">= clock.Timing.Operation", ">= 0")),
+            new(typeof(Replication.Expiry.Expirer), "EndLockAsync", ">= clock.Timing.Operation", ">= 0")),
         Wrong("a member that throws fails its group", "AMemberFailsAlone",
             new(typeof(GroupDecision), "RunAsync", "e is not OutOfMemoryException", "e is OutOfMemoryException")),
         Wrong("a slow member stays in its group", "ASlowMemberRunsAlone",

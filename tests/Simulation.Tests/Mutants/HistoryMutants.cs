@@ -1,10 +1,9 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Background;
-using OrleansKv.Replication.Operations.Context;
-using OrleansKv.Replication.Operations.Histories;
-using OrleansKv.Replication.Operations.Proposing;
-using OrleansKv.Replication.Operations.Reads;
-using OrleansKv.Replication.Operations.Transactions;
+using OrleansKv.Replication.Deletion;
+using OrleansKv.Replication.Expiry;
+using OrleansKv.Replication.Histories;
+using OrleansKv.Replication.Policies;
+using OrleansKv.Replication.Transactions;
 using OrleansKv.Replication.Watching;
 using OrleansKv.Simulation.Shells;
 using OrleansKv.Storage;

@@ -1,9 +1,9 @@
 using OrleansKv.Consensus;
 using OrleansKv.Consensus.Codec;
 using OrleansKv.Replication.Clocks;
-using OrleansKv.Replication.Operations.Proposing;
-using OrleansKv.Replication.Operations.Snapshots;
-using OrleansKv.Replication.Operations.Transactions;
+using OrleansKv.Replication.Keys;
+using OrleansKv.Replication.Snapshots;
+using OrleansKv.Replication.Transactions;
 using OrleansKv.Replication.Watching;
 using OrleansKv.Simulation.Aging;
 using OrleansKv.Simulation.Shells;

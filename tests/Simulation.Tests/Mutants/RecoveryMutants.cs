@@ -1,7 +1,7 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Background;
+using OrleansKv.Replication;
+using OrleansKv.Replication.CatchUp;
 using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Operations;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Simulation.Shells;
 
@@ -16,7 +16,7 @@ internal static class RecoveryMutants
         typeof(NonVoterRequests), "IsAllowed", "read.Epoch <= clearEpoch", "read is not null");
 
     private static readonly Edit ReadsInOwnEpoch = new(
-        typeof(Replication.Operations.Reads.QuorumReader), "Create",
+        typeof(Replication.Reads.QuorumReader), "Create",
         "role.HasVote ? terms.Epoch : ReplicaState.Initial.Epoch", "terms.Epoch");
 
     private static readonly Edit BelievesCopies = new(

@@ -1,10 +1,11 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Background;
+using OrleansKv.Replication.CatchUp;
 using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Operations.Context;
-using OrleansKv.Replication.Operations.Maintenance;
-using OrleansKv.Replication.Operations.Proposing;
-using OrleansKv.Replication.Operations.Reads;
+using OrleansKv.Replication.Deletion;
+using OrleansKv.Replication.Keys;
+using OrleansKv.Replication.Proposing;
+using OrleansKv.Replication.Quorums;
+using OrleansKv.Replication.Retries;
 
 namespace OrleansKv.Simulation.Mutants;
 
@@ -78,7 +79,7 @@ internal static class ReplicationMutants
             typeof(Majority), "AskEachAsync", "new Tally(quorum)",
             "new Tally(Quorum.Of(NodeSet.Of(self), 0))")),
         new("a quorum read believes one replica", 50, new Edit(
-            typeof(Replication.Operations.Reads.QuorumRead), "QuorumRead", "_tally = new(_quorum);",
+            typeof(Replication.Reads.QuorumRead), "QuorumRead", "_tally = new(_quorum);",
             "_tally = new(Quorum.Of(NodeSet.Of(replicas.Self), 0));")),
         new("a replica says that it has what its reader has, whatever it has", 50, new Edit(
             typeof(Replication.Replicas.Replica), "TryAnswerFromMemory",

@@ -1,7 +1,7 @@
 using OrleansKv.Engine;
-using OrleansKv.Replication.Operations.Histories;
-using OrleansKv.Replication.Operations.Proposing;
-using OrleansKv.Replication.Operations.Transactions;
+using OrleansKv.Replication.Histories;
+using OrleansKv.Replication.Keys;
+using OrleansKv.Replication.Transactions;
 using OrleansKv.Simulation.Shells;
 
 namespace OrleansKv.Simulation.Mutants;

@@ -1,9 +1,8 @@
 using OrleansKv.Consensus;
 using OrleansKv.Engine;
-using OrleansKv.Replication.Operations.Context;
-using OrleansKv.Replication.Operations.Proposing;
-using OrleansKv.Replication.Operations.Routing;
-using OrleansKv.Replication.Operations.Transactions;
+using OrleansKv.Replication.Retries;
+using OrleansKv.Replication.Routing;
+using OrleansKv.Replication.Transactions;
 using OrleansKv.Simulation.Retries;
 
 namespace OrleansKv.Simulation.Mutants;
@@ -93,7 +92,7 @@ internal static class RetryMutants
         Wrong("full disks refuse what was begun", "FullDisksFinishWhatWasBegun",
             new(typeof(Replication.Replicas.FullDiskRules), "RefusedFrom", "|| isBegun", "")),
         Wrong("a change keeps no receipt", "AReceiptOutlivesTheIdsOfItsKey",
-            new(typeof(Replication.Operations.NodeStore), "ChangeAsync", "if (change.KeepsReceipt)", "if (start < 0)")),
+            new(typeof(Replication.NodeStore), "ChangeAsync", "if (change.KeepsReceipt)", "if (start < 0)")),
         Wrong("a rejection leaves no receipt", "ARejectionIsRepeated",
             new(typeof(EarlierCommits), "AnswerIn", "receipt.Find(RejectionId(request)) ??", "")),
         Wrong("a missing receipt rules out a retry with an age", "BothKindsOfAttemptFindEachOther",

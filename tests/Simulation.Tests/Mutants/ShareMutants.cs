@@ -1,5 +1,5 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Background;
+using OrleansKv.Replication.ShareTerms;
 using OrleansKv.Simulation.Shares;
 using OrleansKv.Simulation.Shells;
 

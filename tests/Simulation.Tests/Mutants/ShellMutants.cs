@@ -1,4 +1,5 @@
 using OrleansKv.Replication.Cluster;
+using OrleansKv.Replication.Replicas;
 
 namespace OrleansKv.Simulation.Mutants;
 

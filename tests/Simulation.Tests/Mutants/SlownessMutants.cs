@@ -1,6 +1,6 @@
-using OrleansKv.Replication.Background;
-using OrleansKv.Replication.Operations.Context;
-using OrleansKv.Replication.Operations.Proposing;
+using OrleansKv.Replication;
+using OrleansKv.Replication.Proposing;
+using OrleansKv.Replication.Quorums;
 using OrleansKv.Replication.Replicas;
 using OrleansKv.Replication.SlowNodes;
 using OrleansKv.Simulation.Slowness;

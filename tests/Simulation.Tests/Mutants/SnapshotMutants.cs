@@ -1,6 +1,6 @@
-using OrleansKv.Replication.Operations.Listing;
-using OrleansKv.Replication.Operations.Snapshots;
+using OrleansKv.Replication.Listing;
 using OrleansKv.Replication.Replicas;
+using OrleansKv.Replication.Snapshots;
 
 namespace OrleansKv.Simulation.Mutants;
 

@@ -1,14 +1,17 @@
 using OrleansKv.Consensus;
 using OrleansKv.Engine;
-using OrleansKv.Replication.Background;
+using OrleansKv.Replication;
 using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Operations;
-using OrleansKv.Replication.Operations.Histories;
-using OrleansKv.Replication.Operations.Listing;
-using OrleansKv.Replication.Operations.Maintenance;
-using OrleansKv.Replication.Operations.Proposing;
-using OrleansKv.Replication.Operations.Routing;
-using OrleansKv.Replication.Operations.Transactions;
+using OrleansKv.Replication.Deletion;
+using OrleansKv.Replication.Expiry;
+using OrleansKv.Replication.Histories;
+using OrleansKv.Replication.Keys;
+using OrleansKv.Replication.Listing;
+using OrleansKv.Replication.Proposing;
+using OrleansKv.Replication.Reconfiguring;
+using OrleansKv.Replication.Routing;
+using OrleansKv.Replication.Stranded;
+using OrleansKv.Replication.Transactions;
 using OrleansKv.Simulation.Stranded;
 
 namespace OrleansKv.Simulation.Mutants;

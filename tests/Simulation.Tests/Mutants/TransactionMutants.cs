@@ -1,10 +1,10 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Background;
-using OrleansKv.Replication.Operations.Context;
-using OrleansKv.Replication.Operations.Proposing;
-using OrleansKv.Replication.Operations.Reads;
-using OrleansKv.Replication.Operations.Transactions;
+using OrleansKv.Replication.Expiry;
+using OrleansKv.Replication.Keys;
+using OrleansKv.Replication.Proposing;
 using OrleansKv.Replication.Replicas;
+using OrleansKv.Replication.Retries;
+using OrleansKv.Replication.Transactions;
 using OrleansKv.Replication.Watching;
 using OrleansKv.Simulation.Shells;
 using OrleansKv.Storage;

@@ -1,5 +1,5 @@
-using OrleansKv.Replication.Background;
 using OrleansKv.Replication.Cluster;
+using OrleansKv.Replication.Reconfiguring;
 using OrleansKv.Simulation.Shells;
 
 namespace OrleansKv.Simulation.Mutants;

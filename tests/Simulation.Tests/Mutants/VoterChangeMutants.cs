@@ -1,6 +1,8 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Background;
+using OrleansKv.Replication.CatchUp;
 using OrleansKv.Replication.Cluster;
+using OrleansKv.Replication.Deletion;
+using OrleansKv.Replication.Reconfiguring;
 using OrleansKv.Replication.Replicas;
 using OrleansKv.Simulation.Shells;
 

@@ -2,7 +2,6 @@ using System.Text;
 using OrleansKv.Consensus;
 using OrleansKv.Engine;
 using OrleansKv.Replication;
-using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Simulation.Shells;
 using OrleansKv.Storage;
 using static OrleansKv.Simulation.Retries.RetriedCall;

@@ -1,5 +1,5 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Operations.Proposing;
+using OrleansKv.Replication.Clocks;
 using OrleansKv.Simulation.Shells;
 using static OrleansKv.Simulation.Retries.RetriedCall;
 using static OrleansKv.Simulation.Shells.TransactionScript;

@@ -2,7 +2,8 @@ using OrleansKv.Backups;
 using OrleansKv.Consensus;
 using OrleansKv.Consensus.Codec;
 using OrleansKv.Consensus.Slots;
-using OrleansKv.Replication.Operations.Transactions;
+using OrleansKv.Replication.Retries;
+using OrleansKv.Replication.Transactions;
 
 namespace OrleansKv.TestKit.Memory;
 

@@ -1,3 +1,4 @@
+using OrleansKv.Replication.Integrity;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Storage;
 using OrleansKv.TestingHost.Faults;

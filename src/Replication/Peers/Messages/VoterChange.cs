@@ -1,4 +1,5 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Cluster;
 
 namespace OrleansKv.Replication.Peers;
 

@@ -1,7 +1,7 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Background;
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Reconfiguring;
 
 namespace OrleansKv.Simulation.Shells;
 

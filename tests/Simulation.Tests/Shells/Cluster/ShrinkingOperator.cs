@@ -1,8 +1,8 @@
 using System.Text.RegularExpressions;
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Background;
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Reconfiguring;
 
 namespace OrleansKv.Simulation.Shells;
 

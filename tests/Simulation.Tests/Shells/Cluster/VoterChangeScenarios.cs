@@ -1,7 +1,7 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication;
-using OrleansKv.Replication.Background;
 using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Reconfiguring;
 using OrleansKv.Storage;
 
 namespace OrleansKv.Simulation.Shells;

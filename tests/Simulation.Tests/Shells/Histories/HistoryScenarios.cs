@@ -1,7 +1,6 @@
 using OrleansKv.Backups;
 using OrleansKv.Consensus;
 using OrleansKv.Engine;
-using OrleansKv.Replication.Operations.Proposing;
 using OrleansKv.Storage;
 using static OrleansKv.Simulation.Shells.TransactionScript;
 

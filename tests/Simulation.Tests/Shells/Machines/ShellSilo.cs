@@ -1,7 +1,7 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication;
-using OrleansKv.Replication.Operations.Proposing;
-using OrleansKv.Replication.Operations.Reads;
+using OrleansKv.Replication.Proposing;
+using OrleansKv.Replication.Reads;
 
 namespace OrleansKv.Simulation.Shells;
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using OrleansKv.Replication.Operations.Context;
-using OrleansKv.Replication.Operations.Maintenance;
 using OrleansKv.Replication.Peers;
+using OrleansKv.Replication.Quorums;
+using OrleansKv.Replication.Restores;
 using static OrleansKv.Simulation.Shells.TransactionScript;
 
 namespace OrleansKv.Simulation.Shells;

@@ -1,6 +1,5 @@
 using OrleansKv.Backups;
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Operations.Listing;
 using OrleansKv.Replication.Peers;
 using static OrleansKv.Simulation.Shells.TransactionScript;
 

@@ -1,8 +1,7 @@
 using System.Globalization;
 using OrleansKv.Backups;
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Operations.Proposing;
-using OrleansKv.Replication.Operations.Transactions;
+using OrleansKv.Replication.Transactions;
 using static OrleansKv.Simulation.Shells.TransactionScript;
 
 namespace OrleansKv.Simulation.Shells;

@@ -1,9 +1,9 @@
 using OrleansKv.Consensus;
 using OrleansKv.Consensus.Codec;
 using OrleansKv.Consensus.Slots;
-using OrleansKv.Replication.Operations.Context;
-using OrleansKv.Replication.Operations.Proposing;
-using OrleansKv.Replication.Operations.Transactions;
+using OrleansKv.Replication.Clocks;
+using OrleansKv.Replication.Proposing;
+using OrleansKv.Replication.Transactions;
 using static OrleansKv.Simulation.Shells.TransactionScript;
 
 namespace OrleansKv.Simulation.Shells;

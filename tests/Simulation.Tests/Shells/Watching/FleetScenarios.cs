@@ -1,4 +1,4 @@
-using OrleansKv.Replication.Operations.Listing;
+using OrleansKv.Replication.Listing;
 using OrleansKv.Replication.Watching;
 using OrleansKv.Storage;
 using static OrleansKv.Simulation.Shells.TransactionScript;
