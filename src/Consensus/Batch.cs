@@ -6,13 +6,6 @@ namespace OrleansKv.Consensus;
 /// </summary>
 public sealed class Batch
 {
-    /// <summary>
-    /// The byte budget for an entry's value, recent changes and history together: the largest value, plus room for the
-    /// operation ids. With this limit, keeping earlier values never makes a message or a record much longer (rules R18
-    /// and R130).
-    /// </summary>
-    internal const int EntryBytes = Limits.ValueBytes + 2048;
-
     internal static readonly Outcome.NotApplied AskOwner =
         new("Another node uses the key.") { Cause = Cause.AskOwner };
 
@@ -351,7 +344,7 @@ public sealed class Batch
         var after = Next(Entry, applied, written, attempt.NotedBy(), attempt.Policy);
         if (saved is null)
             return (applied.Result!, change.Options.IsRestore ? HistoryRules.WithUnknownPast(after) : after);
-        var room = EntryBytes - (after with { History = null }).Bytes;
+        var room = Entry.MaxBytes - (after with { History = null }).Bytes;
         var restored = HistoryRules.Within(saved.RestoredAt(revision), saved.Rule.Count, room);
         return (applied.Result!, after with { History = restored });
     }
@@ -377,13 +370,13 @@ public sealed class Batch
     {
         var (value, expiresAt, drops) = written;
         var (kept, horizon) = Remember(before, applied);
-        kept = kept.Within(EntryBytes - (value?.Bytes.Length ?? 0));
+        kept = kept.Within(Entry.MaxBytes - (value?.Bytes.Length ?? 0));
         return new(Entry.Epoch, applied.Revision, value, expiresAt, horizon.Revision, kept)
         {
             SinceTime = horizon.Time.Milliseconds,
             LogRevision = Math.Max(before.LogRevision, logRevision),
             History = HistoryRules.Next(
-                before, applied, policy, drops, EntryBytes - (value?.Bytes.Length ?? 0) - kept.Bytes, Clock),
+                before, applied, policy, drops, Entry.MaxBytes - (value?.Bytes.Length ?? 0) - kept.Bytes, Clock),
         };
     }
 

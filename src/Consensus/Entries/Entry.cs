@@ -23,6 +23,13 @@ public sealed record Entry(
     AppliedChanges Applied)
 {
     /// <summary>
+    /// The byte budget for an entry's value, recent changes and history together: the largest value, plus room for the
+    /// operation ids. With this limit, keeping earlier values never makes a message or a record much longer (rules R18
+    /// and R130).
+    /// </summary>
+    internal const int MaxBytes = Limits.ValueBytes + 2048;
+
+    /// <summary>
     /// How far back the operation ids in <see cref="Applied"/> are complete, in Unix milliseconds: every change that
     /// was sent later and applied is there (rule R60). 0: no id was dropped since the cluster records times.
     /// <see cref="RetryChecks"/> has an example.

@@ -119,7 +119,7 @@ public sealed class PastRevisions : IEquatable<PastRevisions>
     /// <exception cref="CodecException">They are not in the format, or not in order.</exception>
     public static PastRevisions Read(ref ByteReader from, long below)
     {
-        var all = from.Bytes(Batch.EntryBytes);
+        var all = from.Bytes(Entry.MaxBytes);
         var count = 0;
         var last = 0L;
         for (var rest = new ByteReader(all); rest.Remaining > 0; count++)
