@@ -11,6 +11,7 @@ public class Editing
     [InlineData("😀", 2)]
     [InlineData("👩‍👩‍👧", 2)]
     [InlineData("e\u0301", 1)]
+    [InlineData("\u2764\uFE0F", 2), InlineData("🇩🇪", 2), InlineData("a\u0007", 1)]
     [InlineData("", 0)]
     public void A_text_is_as_wide_as_its_characters(string text, int width) =>
         Assert.Equal(width, Cells.Width(text));

@@ -4,7 +4,6 @@ namespace OrleansKv.Cli.Tests.Store;
 
 public sealed class LineDiffTests
 {
-    /// <summary>Repeated lines are all part of the search; the last case needs several searches.</summary>
     [Theory, InlineData(2200, 2200, 2197), InlineData(20_000, 7, 19_000), InlineData(15_000, 500, 10)]
     public void A_long_text_shows_only_its_changed_lines(int length, int distinct, int every)
     {
@@ -13,6 +12,13 @@ public sealed class LineDiffTests
         var changed = before.Zip(after).Count(pair => pair.First != pair.Second);
         var lines = LineDiff.Of(before, after);
         Assert.Equal((changed, changed), (lines.Count(line => line[0] == '-'), lines.Count(line => line[0] == '+')));
+    }
+
+    [Fact]
+    public void Carriage_returns_and_empty_lines_count()
+    {
+        Assert.Equal(["-a\r", "+a"], LineDiff.Of(["a\r"], ["a"]));
+        Assert.Equal(["+"], LineDiff.Of([], [""]));
     }
 
     [Fact]
