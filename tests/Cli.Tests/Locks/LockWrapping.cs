@@ -21,12 +21,13 @@ public class LockWrapping
         ulimit -Sn 300; umask 027; trap '' HUP USR2; exec 7</dev/null 9>nine
         compare() {
           for probe in 'grep -E ^(Max|Sig[BI]|Umask) /proc/self/limits /proc/self/status' 'ls /proc/self/fd' env; do
-            env $start env --default-signal=CHLD $probe </dev/null | grep -av '^KV_LOCK_' >>expected
-            env $start "$@" lock job -- $probe </dev/null | grep -av '^KV_LOCK_' >>actual
+            env $start env --default-signal=CHLD $probe </dev/null | grep -aEv "^($own)=" | $order >>expected
+            env $start "$@" lock job -- $probe </dev/null | grep -aEv "^($own)=" | $order >>actual
           done
           "$@" lock job -- printf '<%s>' "$V" '' -- --json @x | cat -v
           diff -a expected actual
         }
+        own='KV_LOCK_.*' order=cat
         start='--block-signal=USR1 --default-signal=PIPE --ignore-signal=CHLD' # flock too resets SIGCHLD
 
         """;
@@ -42,7 +43,7 @@ public class LockWrapping
 
     /// <summary>The real script, with a dotnet that builds nothing and runs the program under test.</summary>
     [LinuxFact]
-    public async Task The_script_leaves_no_trace_in_the_command()
+    public async Task The_script_adds_only_its_own_variables_to_the_command()
     {
         await using var cluster = await ApiCluster.StartAsync();
         var script = $$"""
@@ -58,6 +59,7 @@ public class LockWrapping
             chmod +x tools/dotnet; export PATH=$PWD/tools:$PATH TMPDIR=$PWD
             {{Caller}}
             start='--ignore-signal=PIPE,TERM prlimit --nofile=200:'
+            export HOME=$PWD; own="$own|KV_ROOT|KV_NODE_DLL|SHLVL|OLDPWD|_" order=sort # bash sets the last three
             printf '#!/bin/sh\n' >tools/find; chmod +x tools/*
             compare clone/kv 2>/dev/null
             """;

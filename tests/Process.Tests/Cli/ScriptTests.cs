@@ -21,9 +21,9 @@ public sealed class ScriptTests : IDisposable
             [ -e "$2" ] && [ -w "$HOME" ] || exit 1
             src=${2%/src/*}/src
             cli=$src/Clients/Cli/bin/Release/net11.0/publish node=$src/Silo/bin/Release/net11.0
-            [ "${2##*/}" = Silo ] || { mkdir -p "$cli" && touch "$cli/kv.dll"; }
+            mkdir -p "$cli" && touch "$cli/kv.dll"
             [ "${2##*/}" = Cli ] || { mkdir -p "$node" && touch "$node/OrleansKv.Silo.dll"; }
-            [ -z "$LEAVES" ] || { sleep 600 & until [ "$(wc -l <"$LEAVES")" -ge 2 ]; do :; done; }
+            [ -z "$LEAVES" ] || { sleep 600 >/dev/null 2>&1 & echo $! >"$LEAVES"; }
             echo "${2##*/}/a.cs(1,1): warning NU1903: a known vulnerability" ;;
           *)
             [ -f "$1" ] || exit 1
@@ -66,11 +66,18 @@ public sealed class ScriptTests : IDisposable
         Assert.Equal("<get><a & b>", await KvAsync(clone, _home, "get", "a & b"));
         Assert.Equal("<up>", await KvAsync(clone, _home, "up"));
         Assert.Equal("<up>", await KvAsync(clone, _home, "up"));
-        AssertBuilt("Cli", "Silo");
+        AssertBuilt("Cli", Both);
 
         File.WriteAllText(Path.Combine(clone, "src", "Clients", "Client", "New.cs"), "");
         Assert.Equal("<up>", await KvAsync(clone, _home, "up"));
-        AssertBuilt("Cli", "Silo", "Cli");
+        Assert.Equal("<get><a>", await KvAsync(clone, _home, "get", "a"));
+        AssertBuilt("Cli", Both, Both);
+
+        File.Delete(Path.Combine(clone, "src", "Clients", "Client", "New.cs"));
+        await KvAsync(clone, _home, "get", "a");
+        File.AppendAllText(Path.Combine(clone, "global.json"), " ");
+        await KvAsync(clone, _home, "get", "a");
+        AssertBuilt("Cli", Both, Both, "Cli", "Cli");
     }
 
     [Fact]
@@ -103,17 +110,12 @@ public sealed class ScriptTests : IDisposable
         AssertBuilt(Both, Both);
     }
 
-    /// <summary>
-    /// A build leaves two processes: a build server, and the sleep between two lines of progress. Here both last for
-    /// minutes, and flock and pipes wait for whoever has their file.
-    /// </summary>
+    /// <summary>A build server outlives the build, and flock waits for whoever has its file.</summary>
     [Fact]
     public async Task What_a_build_leaves_running_has_no_open_file_of_the_caller()
     {
-        var (leaves, sleep) = (Path.Combine(_folder, "processes"), Path.Combine(_folder, "tools", "sleep"));
+        var leaves = Path.Combine(_folder, "processes");
         File.WriteAllText(leaves, "");
-        File.WriteAllText(sleep, "#!/bin/sh\necho $$ >>\"$LEAVES\"\nPATH=${PATH#*:}\nexec sleep 600\n");
-        Everybody(sleep, "755");
         var start = Start(Clone("clone"), _home, "get", "k");
         start.Environment["LEAVES"] = leaves;
         var wrapped = new ProcessStartInfo(
@@ -142,7 +144,7 @@ public sealed class ScriptTests : IDisposable
         Assert.Equal("<get><k>nine", (await ProgramRun.EndAsync(start)).Output);
     }
 
-    /// <summary>The script has its own list, by which it also decides whether to build again.</summary>
+    /// <summary>The script lists the sources itself, and also uses that list to decide whether to build.</summary>
     [Fact]
     public async Task A_copy_of_the_sources_has_everything_that_the_projects_name()
     {

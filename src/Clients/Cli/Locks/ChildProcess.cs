@@ -7,7 +7,7 @@ namespace OrleansKv.Cli.Locks;
 
 /// <summary>
 /// A command that starts as if the caller of kv had started it. <see cref="Process"/> cannot do that on Unix: it
-/// passes arguments and variables as text, which changes bytes that are not UTF-8.
+/// leaves SIGPIPE ignored and the open file limit raised, and changes bytes that are not UTF-8.
 /// </summary>
 internal sealed record ChildProcess(int Id, Task<ChildExit> Exit)
 {

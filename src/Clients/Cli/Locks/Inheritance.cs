@@ -7,8 +7,8 @@ namespace OrleansKv.Cli.Locks;
 
 /// <summary>
 /// Reconstructs the process state that kv's caller passed in, so that a child command can inherit it. By now .NET has
-/// raised the open file limit, taken over SIGPIPE and SIGTERM and decoded the environment, and the kv script has set
-/// variables. The script saves the original state in variables that begin with <see cref="Marker"/>.
+/// raised the open file limit, taken over SIGPIPE and SIGTERM, and decoded the environment. The kv script saves the
+/// limit and the signals in variables that begin with <see cref="Marker"/>.
 /// </summary>
 internal static class Inheritance
 {
@@ -30,14 +30,8 @@ internal static class Inheritance
     {
         var own = RawArguments.Read("/proc/self/environ")
             ?? [.. Environment.GetEnvironmentVariables().Cast<DictionaryEntry>().Select(e => Entry(e.Key, e.Value))];
-        var saved = own.Where(entry => NameOf(entry).StartsWith($"{Marker}ENV_", StringComparison.Ordinal))
-            .OrderBy(NameOf, StringComparer.Ordinal).Select(entry => entry[(NameOf(entry).Length + 1)..]).ToList();
         bool IsKept(string name) => !name.StartsWith(Marker, StringComparison.Ordinal) && !added.ContainsKey(name);
-        return
-        [
-            .. (saved.Count > 0 ? saved : own).Where(entry => IsKept(NameOf(entry))),
-            .. added.Select(variable => Entry(variable.Key, variable.Value)),
-        ];
+        return [.. own.Where(entry => IsKept(NameOf(entry))), .. added.Select(pair => Entry(pair.Key, pair.Value))];
     }
 
     /// <summary>
