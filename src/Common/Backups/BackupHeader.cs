@@ -93,7 +93,8 @@ public sealed record BackupHeader(
     /// <exception cref="FormatException">The bytes are not a header; the message says why.</exception>
     public static BackupHeader Parse(ReadOnlySpan<byte> bytes)
     {
-        if (bytes.Length < Magic.Length || !bytes.StartsWith(Magic)) throw new FormatException("it is not a backup");
+        if (bytes.Length < Magic.Length || !bytes.StartsWith(Magic))
+            throw new FormatException("it is not a backup, or must be unpacked first (only gzip is read directly)");
         if (bytes.Length < Bytes) throw new FormatException("it is cut off");
         var version = BinaryPrimitives.ReadInt32LittleEndian(bytes[8..]);
         if (version is < 1 or > Latest)

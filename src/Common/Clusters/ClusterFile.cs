@@ -29,13 +29,14 @@ public sealed record ClusterFile(
     /// <exception cref="JsonException">It is not a JSON object. The message is a phrase for the user.</exception>
     public static JsonObject Parse(string path)
     {
-        var text = File.ReadAllText(path);
+        var text = "";
         JsonNode? root;
         try
         {
+            text = UnicodeText.ReadFile(path);
             root = JsonNode.Parse(text, documentOptions: Format);
         }
-        catch (JsonException e)
+        catch (Exception e) when (e is JsonException or FormatException)
         {
             throw new JsonException(JsonErrors.ReasonAndPlace(e, text), e);
         }

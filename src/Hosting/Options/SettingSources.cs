@@ -96,9 +96,10 @@ internal sealed partial class EnvironmentVariables(OptionTable table, OptionProb
         if (!option.IsSecret || !name.EndsWith(File, StringComparison.OrdinalIgnoreCase)) return text;
         try
         {
-            return System.IO.File.ReadAllText(text).Trim();
+            return UnicodeText.ReadFile(text).Trim();
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException
+            or FormatException)
         {
             problems.Add($"{name} names a file that cannot be read: {FileOwner.Explain(e)}");
             return null;

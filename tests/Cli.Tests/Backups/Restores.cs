@@ -147,11 +147,9 @@ public class Restores
     }
 
     [Theory]
-    [InlineData("FD377A585A0000", "is compressed with xz: use 'xzcat FILE | kv restore -'")]
-    [InlineData("28B52FFD04", "is compressed with zstd: use 'zstdcat FILE | kv restore -'")]
-    [InlineData("425A6839314159265359", "is compressed with bzip2: use 'bzcat FILE | kv restore -'")]
-    [InlineData("524544495330303134FA", "is a Redis snapshot")]
-    public async Task What_is_not_a_backup_is_named(string hex, string what)
+    [InlineData("FD377A585A0000", "it is not a backup, or must be unpacked first")] // xz
+    [InlineData("7B226B6579223A", "is not a backup: 'kv import' reads JSON")]
+    public async Task What_is_not_a_backup_is_refused_with_advice(string hex, string what)
     {
         var terminal = new FakeTerminal { RawInput = Convert.FromHexString(hex) };
         Assert.Equal(1, await terminal.RunAsync("restore", "-"));

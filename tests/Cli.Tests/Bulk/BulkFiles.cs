@@ -110,7 +110,7 @@ public class BulkFiles
     [InlineData("utf-16")]
     [InlineData("utf-16BE")]
     [InlineData("utf-32")]
-    public async Task A_file_in_another_Unicode_encoding_is_recognized(string name)
+    public async Task A_file_in_another_Unicode_encoding_needs_its_byte_order_mark(string name)
     {
         const string text = "{\"key\":\"grüße\",\"value\":\"😀\"}\r\n";
         await using var cluster = await ApiCluster.StartAsync();
@@ -118,10 +118,10 @@ public class BulkFiles
         await File.WriteAllTextAsync(file, text, encoding);
         await cluster.RunAsync("import", file);
         Assert.Equal("\"😀\""u8.ToArray(), cluster.Entries["grüße"].Bytes);
-        if (name == "utf-32") return;
         var unmarked = cluster.Terminal();
         unmarked.RawInput = encoding.GetBytes(text);
-        Assert.Equal(0, await unmarked.RunAsync("import", "-"));
+        Assert.Equal(1, await unmarked.RunAsync("import", "-"));
+        Assert.StartsWith("Line 1 has zero bytes", $"{unmarked.Error}");
     }
 
     [Fact]
@@ -146,10 +146,10 @@ public class BulkFiles
     }
 
     [Theory]
-    [InlineData(new byte[] { 0x28, 0xB5, 0x2F, 0xFD, 0 }, "zstdcat FILE | kv import -")]
-    [InlineData(new byte[] { 0x50, 0x4B, 3, 4, 0 }, "unzip -p FILE | kv import -")]
+    [InlineData(new byte[] { 0x28, 0xB5, 0x2F, 0xFD, 0 }, "Unpack an archive first")]
+    [InlineData(new byte[] { 0x50, 0x4B, 3, 4, 0 }, "Unpack an archive first")]
     [InlineData(new byte[] { 0x4F, 0x4B, 0x56, 0x42, 0x41, 0x4B }, "'kv restore' reads it")]
-    public async Task What_must_be_converted_is_refused_once_with_the_command(byte[] head, string advice)
+    public async Task What_must_be_converted_is_refused_once_with_advice(byte[] head, string advice)
     {
         await using var cluster = await ApiCluster.StartAsync();
         var file = cluster.PathOf("in");

@@ -137,10 +137,7 @@ public class BulkFormats
         Assert.Equal(["a", "b"], cluster.Entries.Keys.Order());
         var failed = JsonElement.Parse(File.ReadAllText(file + ".kv-failed"));
         Assert.Equal(2, failed.GetProperty("line").GetInt32());
-        Assert.Equal(
-            "byte 12 of the line (0xE9) is not UTF-8; convert the file, for example with 'iconv -f latin1 -t utf-8', "
-            + "or give bytes as \"base64\"",
-            failed.GetProperty("reason").GetString());
+        Assert.StartsWith("the line is not UTF-8. Spreadsheets", failed.GetProperty("reason").GetString());
     }
 
     [Fact]

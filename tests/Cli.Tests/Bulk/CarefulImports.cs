@@ -56,11 +56,12 @@ public sealed class CarefulImports : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("a=new\nb=1\n")]
-    [InlineData("key,value,expiresAt\na,new,2100-01-01T00:00Z\nb,1,\n")] // sent as a batch
-    public async Task If_absent_keeps_and_counts_the_keys_that_exist(string text)
+    [InlineData("env", "a=new\nb=1\n")]
+    [InlineData("csv", "key,value,expiresAt\na,new,2100-01-01T00:00Z\nb,1,\n")] // sent as a batch
+    public async Task If_absent_keeps_and_counts_the_keys_that_exist(string format, string text)
     {
-        Assert.EndsWith("1 of 2 lines.\n1 key existed and was kept.\n", await ImportAsync(text, "--if-absent"));
+        Assert.EndsWith(
+            "1 of 2 lines.\n1 key existed and was kept.\n", await ImportAsync(text, "--if-absent", "--format", format));
         Assert.Equal(("old", "1"), (await GetAsync("a"), await GetAsync("b")));
     }
 
@@ -81,7 +82,7 @@ public sealed class CarefulImports : IAsyncLifetime
     [Fact]
     public async Task A_dry_run_shows_the_entries_and_changes_neither_keys_nor_files()
     {
-        var (file, changes) = (_cluster.PathOf("in"), _cluster.Changes);
+        var (file, changes) = (_cluster.PathOf("in.csv"), _cluster.Changes);
         await File.WriteAllTextAsync(file, "key,value,expires_at\na,new,2100-01-01T00:00Z\nb,1,soon\n");
         string[] others = [file + ".kv-progress", file + ".kv-failed"];
         foreach (var other in others) await File.WriteAllTextAsync(other, "earlier");
@@ -96,7 +97,7 @@ public sealed class CarefulImports : IAsyncLifetime
     [Fact]
     public async Task A_resumed_import_stores_again_exactly_the_lines_that_the_store_no_longer_has()
     {
-        var file = _cluster.PathOf("in");
+        var file = _cluster.PathOf("in.env");
         await File.WriteAllTextAsync(file, "a=new\nsame=1\nbad\ngone=1\ntwice=1\ntwice=2\nlater=1\n");
         await _cluster.RunAsync("mset", "same", "1", "twice", "1");
         (Checkpoint.Start(file, new(_cluster.ClusterId, 0)) with { Done = new(6, 5, 0) }).Save(file);
@@ -118,7 +119,7 @@ public sealed class CarefulImports : IAsyncLifetime
             saidBefore = $"{terminal.Error}";
             return Task.FromResult(false);
         };
-        Assert.Equal(0, await terminal.RunAsync("import", "-", "--accept-loss"));
+        Assert.Equal(0, await terminal.RunAsync("import", "-", "--format", "env", "--accept-loss"));
         Assert.Contains("use single quotes: 'a'.", saidBefore);
         Assert.Equal("C:\new", await GetAsync("a"));
     }
@@ -126,14 +127,14 @@ public sealed class CarefulImports : IAsyncLifetime
     [Fact]
     public async Task Usual_escapes_and_comments_get_no_warning() => Assert.Equal(
         "Reading it as a .env file.\nImported 4 of 4 lines.\n",
-        await ImportAsync("a=\"one\\r\\ntwo\"\nb=\"C:\\\\new\"\nc=C:\\new\\ # why\nd=\"C:\\Apps\""));
+        await ImportAsync("a=\"one\\r\\ntwo\"\nb=\"C:\\\\new\"\nc=C:\\new\\ # why\nd=\"C:\\Apps\"", "--format=env"));
 
     [Fact]
     public async Task The_first_reasons_of_rejected_lines_are_printed()
     {
-        await File.WriteAllTextAsync(_cluster.PathOf("in"), "a='1\nb=2\n");
+        await File.WriteAllTextAsync(_cluster.PathOf("in.env"), "a='1\nb=2\n");
         var terminal = _cluster.Terminal();
-        Assert.Equal(1, await terminal.RunAsync("import", _cluster.PathOf("in")));
+        Assert.Equal(1, await terminal.RunAsync("import", _cluster.PathOf("in.env")));
         Assert.Contains("Line 1 ('a') was rejected: the quote is never closed", $"{terminal.Error}");
         Assert.Contains("Line 2 ('b') was rejected: the line is inside", $"{terminal.Error}");
     }

@@ -38,7 +38,6 @@ public class ForeignFormats
         Assert.Contains("\"key\":\"YmFk/w==\",\"reason\":\"the key, which is shown as base64, is not UTF-8\"", said);
     }
 
-    /// <summary>An entry is "key=value", and a rejected one "!" with its line.</summary>
     [Theory]
     [InlineData("{\"header\":{},\"kvs\":[" + OneOfEtcd + "],\"count\":\"1\"}\n", "a=1")]
     [InlineData("{\n  \"count\": 1,\n  \"header\": {},\n  \"kvs\": [\n    " + OneOfEtcd + "\n  ]\n}\n", "a=1")]
@@ -55,6 +54,15 @@ public class ForeignFormats
     [InlineData("{\"key\":\"a\",\"flags\":0,\"value\":\"not base64!\"}", "!1")]
     [InlineData("{\"key\":\"a\",\"flags\":0,\"value\":\"MQ==\",\"contentType\":\"text/plain\"}", "!1")]
     [InlineData("nohup: ignoring input\n{\"key\":\"a\",\"value\":1}\n", "!1", "a=1")]
+    [InlineData("""[{"key":"a","value":"MQ=="},{"key":"b","flags":0,"value":"Mg=="},{"key":"c","value":"Mw=="}]""",
+        "a=1", "b=2", "c=3")]
+    [InlineData("""[{"key":"a","value":"MQ=="}][{"key":"b","flags":0,"value":"Mg=="}]{"key":"c","value":"Mw=="}""",
+        "!1", "b=2", "c=\"Mw==\"")]
+    [InlineData("""[{"key":"a","value":"MQ=="},{"key":"b","flags":"0","value":"Mg=="}]""", "a=1", "b=2")]
+    public Task Every_JSON_entry_is_read_exactly_or_rejected_with_its_line(string text, params string[] entries) =>
+        AssertReadAsync(BulkFormat.Json, text, entries);
+
+    [Theory]
     [InlineData("key,value\r\na,1\r\n\r\n,\r\nb,\r\n", "a=1", "b=")]
     [InlineData("key,value\ra,1\rb,2", "a=1", "b=2")]
     [InlineData("sep=;\r\nValue;Note;KEY\r\n1,5;x;a\r\n", "a=1,5")]
@@ -66,6 +74,10 @@ public class ForeignFormats
         "!2", "b=2", "!4", "!5", "!6", "!7")]
     [InlineData("key,value\r\na,\"1\r\nb,2\r\nc,3\r\nd,\"4\"\r\ne,5\r\n", "!2", "!3", "!4", "!5", "e=5")]
     [InlineData("key,value,contentType,expiresAt\na,{,application/json,\nb,1,,tomorrow\nc,1,,\n", "!2", "!3", "c=1")]
+    public Task Every_row_is_read_exactly_or_rejected_with_its_line(string text, params string[] entries) =>
+        AssertReadAsync(BulkFormat.Csv, text, entries);
+
+    [Theory]
     [InlineData("# settings\n\nexport A=1\r\nB = two words # why\nC=a#b\nD=\nE= # none\n",
         "A=1", "B=two words", "C=a#b", "D=", "E=")]
     [InlineData("A=\"1\\n\\\"2\\\" # \\d\" # why\nB='$x\\n'\nC=\"1\r\n\r\nD=2\"\nE=${A}",
@@ -79,73 +91,87 @@ public class ForeignFormats
     [InlineData("OUT=\"D:\\Builds\\\"\nA=1\nB=\"2\"\nIN=\"D:\\\" # why\nC=3", "!1", "A=1", "B=2", "!4", "C=3")]
     [InlineData("A=\"say \\\"1\\\"\nmore\"\n", "A=say \"1\"\nmore")]
     [InlineData("A='it'\\''s'\nB='it'\"'\"'s'\nC='its'\\'\nD=`\"a\" 'b'`", "A=it's", "B=it's", "C=its'", "D=\"a\" 'b'")]
-    [InlineData("""[{"key":"a","value":"MQ=="},{"key":"b","flags":0,"value":"Mg=="},{"key":"c","value":"Mw=="}]""",
-        "a=1", "b=2", "c=3")]
-    [InlineData("""[{"key":"a","value":"MQ=="}][{"key":"b","flags":0,"value":"Mg=="}]{"key":"c","value":"Mw=="}""",
-        "!1", "b=2", "c=\"Mw==\"")]
-    [InlineData("""[{"key":"a","value":"MQ=="},{"key":"b","flags":"0","value":"Mg=="}]""", "a=1", "b=2")]
     [InlineData("set -a\nA=1\nB=2\n", "!1", "A=1", "B=2")]
     [InlineData("FIELDS=id,key,value\n", "FIELDS=id,key,value")]
     [InlineData("A='Let\\'s'\nB='say \\'hi\\'' # why\nC='C:\\Temp\\'\nD='D:\\' # it's\nE='a\\b'",
         "A=Let's", "B=say 'hi'", "C=C:\\Temp\\", "D=D:\\", "E=a\\b")]
-    public async Task Every_entry_is_read_exactly_or_rejected_with_its_line(string text, params string[] entries)
+    public Task Every_setting_is_read_exactly_or_rejected_with_its_line(string text, params string[] entries) =>
+        AssertReadAsync(BulkFormat.Env, text, entries);
+
+    [Theory]
+    [InlineData("json", "{\"key\":\"a\",\"value\":1}\n{\"key\":\"grüße\",\"value\":1}\n{\"key\":\"b\",\"value\":2}")]
+    [InlineData("csv", "key;value\r\ngrüße;1\r\na;1\r\nb;2\r\n")]
+    [InlineData("env", "# für\nc=5 €\na=1\nb=2\n")]
+    [InlineData("properties", "# für\ngrüße: 1\na=1\nb=2\n")]
+    public async Task An_entry_that_is_not_Unicode_is_rejected_with_its_line_and_the_remedy(string format, string text)
     {
-        Assert.Equal(entries, await ReadAsync(Encoding.UTF8.GetBytes(text)));
-        Assert.Equal(entries, await ReadAsync([0xFF, 0xFE, .. Encoding.Unicode.GetBytes(text)], piece: 1));
+        var (at, utf16) = (text.LastIndexOfAny(['ü', '€']), Encoding.Unicode);
+        await AssertRejectedAsync(Windows1252.GetBytes(text), "'iconv -f windows-1252 -t utf-8'");
+        await AssertRejectedAsync([0xEF, 0xBB, 0xBF, .. Windows1252.GetBytes(text)], "Windows-1252");
+        await AssertRejectedAsync(
+            [0xFF, 0xFE, .. utf16.GetBytes(text[..at]), 0x3D, 0xD8, .. utf16.GetBytes(text[at..])],
+            "is not valid in the encoding that the byte order mark names");
+
+        async Task AssertRejectedAsync(byte[] file, string said)
+        {
+            var terminal = new FakeTerminal { RawInput = file };
+            Assert.Equal(1, await terminal.RunAsync("import", "-", "--format", format, "--dry-run"));
+            Assert.Equal("a = 1\nb = 2\n", $"{terminal.Out}");
+            Assert.Matches($"\"line\":2,.*{said}", $"{terminal.Error}");
+        }
     }
 
     [Theory]
-    [InlineData("key;value\r\ngrüße;5 € „à“\r\n")]
-    [InlineData("grüße=5 € „à“\r\n")]
-    public async Task Text_is_UTF8_or_else_Windows_1252_which_is_reported_but_never_both(string text)
+    [InlineData("a.csv", "key,value\na,1"), InlineData("A.TSV", "key\tvalue\na\t1")]
+    [InlineData("a.md", "key|value\na|1")]
+    [InlineData(".env", "a=1"), InlineData("prod.env", "a=1"), InlineData(".env.local", "a=1")]
+    [InlineData("a.properties", "a: 1"), InlineData("a.csv.gz", "key,value\na,1")]
+    [InlineData("dump", """[{"key":"a","value":1}]"""), InlineData(".env.json", """[{"key":"a","value":1}]""")]
+    [InlineData("export.csv", """{"key":"a","value":1}"""), InlineData("export.env", """{"key":"a","value":1}""")]
+    [InlineData("a.csv", "a=1", "--format", "env")]
+    public async Task The_option_or_else_the_name_decides_the_format(string name, string text, params string[] options)
     {
-        var notes = new StringWriter();
-        var (utf8, legacy) = (Encoding.UTF8.GetBytes(text), Windows1252.GetBytes(text));
-        Assert.Equal(["grüße=5 € „à“"], await ReadAsync([0xEF, 0xBB, 0xBF, .. utf8], notes));
-        Assert.DoesNotContain("1252", $"{notes}");
-        Assert.Equal(["grüße=5 € „à“"], await ReadAsync(legacy, notes));
-        Assert.Contains("the file is read as Windows-1252", $"{notes}");
-        byte[][] mixtures = [[.. utf8, .. legacy], [.. legacy, .. utf8]];
-        foreach (var mixed in mixtures) Assert.Single(await ReadAsync(mixed), entry => entry[0] != '!');
+        using var folder = new TempFolder();
+        await File.WriteAllTextAsync(folder[name], text);
+        var terminal = new FakeTerminal();
+        Assert.Equal(0, await terminal.RunAsync(["import", folder[name], "--dry-run", .. options]));
+        Assert.Equal("a = 1\n", $"{terminal.Out}");
     }
 
     [Theory]
-    [InlineData("\0\0\0\0\0\0\0\0\u0004\0\0\0\0\0\0\0\u00ED\u00DA\u000C\u00ED\u0002", "an etcd snapshot: run 'etcdutl")]
-    [InlineData("REDIS0014\u00FA\tredis-ver", "a Redis snapshot (RDB): load it into redis-server")]
-    [InlineData("*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n", "a stream of Redis commands (RESP")]
-    [InlineData("meta.json\0\0\0", "a Consul snapshot")]
-    [InlineData("PK\u0003\u0004\u0014\0[Content_Types].xml", "a spreadsheet: save it as CSV")]
-    [InlineData("{\n  // why\n  \"Logging\": {\"key\": 1},\n}\n", "one JSON document, such as a settings file")]
-    [InlineData("{\"action\":\"get\",\"node\":{\"dir\":true}}", "an answer of the v2 API of etcd")]
-    [InlineData("[server]\nport=1\nhost=a\n", "a settings file")]
-    [InlineData("SET a 1\nSET b 2\n", "a script of commands")]
-    [InlineData("name,setting\na,1\n", "a table without the columns key and value")]
-    [InlineData("app/name\n{\"a\": 1}\napp/b\neA==\n", "not in a known format")]
-    public async Task What_cannot_be_imported_is_named_once_and_nothing_is_stored(string latin1, string what)
+    [InlineData("json", "key,value\na,1\n", "The input is not JSON. For another format, pass --format")]
+    [InlineData("json", "host: db\nport: 5432\n", "docs/cli.md#other-files")]
+    [InlineData("json", "[server]\nport=1\nhost=a\n", "The input is not JSON")]
+    [InlineData("json", "PK\u0003\u0004\u0014\0[Content_Types].xml\n{", "save a spreadsheet as CSV")]
+    [InlineData("csv", "name,setting\na,1\n", "no header with the columns key and value")]
+    [InlineData("env", "a\0=\01\0\n\0", "Line 1 has zero bytes. If the file is UTF-16 without a byte order mark")]
+    [InlineData("properties", "\0a\0=\01\0\n", "'iconv -f utf-16le -t utf-8' (or utf-16be)")]
+    public async Task A_file_in_another_format_is_refused_with_one_message(string format, string text, string said)
     {
-        var terminal = new FakeTerminal { RawInput = Encoding.Latin1.GetBytes(latin1) };
-        Assert.Equal(1, await terminal.RunAsync("import", "-", "--server", "127.0.0.1:9"));
-        Assert.StartsWith($"The file is {what}", Assert.Single($"{terminal.Error}".TrimEnd().Split('\n')));
+        var terminal = new FakeTerminal { Input = text };
+        Assert.Equal(1, await terminal.RunAsync("import", "-", "--format", format, "--dry-run"));
+        Assert.Contains(said, Assert.Single($"{terminal.Out}{terminal.Error}".TrimEnd().Split('\n')));
     }
 
     [Theory]
-    [InlineData("[{\"key\":\"a\",\"flags\":42,\"value\":\"MQ==\"}]", "Consul flags are not imported: 'a'.")]
-    [InlineData("id;key;value;ttl\n1;a;1;60\n", "separated by ';'.\nThese columns are not imported: 'id', 'ttl'.")]
-    [InlineData("a=${HOME}\nb='$HOME'\nc=\"\\$HOME\"\n", "are not expanded: 'a'.")]
-    [InlineData("key,value,ttl_seconds\nb,1,\na,1,60\n", "so the key does not expire: 'a'.")]
-    [InlineData("a=\"C:\\Apps\\node\\release\"", "use single quotes: 'a'.")]
-    [InlineData("a=\"C:\\temp\"", "use single quotes: 'a'.")]
-    [InlineData("a=\"\\\\host\\share\"", "use single quotes: 'a'.")]
-    [InlineData("a=room #4", "quote the value: 'a'.")]
-    [InlineData("a={", "never closed: 'a'.")]
-    [InlineData("a=`date`", "no command is run: 'a'.")]
-    [InlineData("a=\"1\nb=5\"", "look like settings: 'a'.")]
-    [InlineData("a=jdbc\\:pg\\://h/db", "*.properties: 'a'.")]
-    public async Task What_is_left_out_or_assumed_is_reported(string text, string warning)
+    [InlineData("json", "[{\"key\":\"a\",\"flags\":42,\"value\":\"MQ==\"}]", "Consul flags are not imported: 'a'.")]
+    [InlineData("csv", "id;key;value;ttl\n1;a;1;60\n",
+        "separated by ';'.\nThese columns are not imported: 'id', 'ttl'.")]
+    [InlineData("env", "a=${HOME}\nb='$HOME'\nc=\"\\$HOME\"\n", "are not expanded: 'a'.")]
+    [InlineData("csv", "key,value,ttl_seconds\nb,1,\na,1,60\n", "so the key does not expire: 'a'.")]
+    [InlineData("env", "a=\"C:\\Apps\\node\\release\"", "use single quotes: 'a'.")]
+    [InlineData("env", "a=\"C:\\temp\"", "use single quotes: 'a'.")]
+    [InlineData("env", "a=\"\\\\host\\share\"", "use single quotes: 'a'.")]
+    [InlineData("env", "a=room #4", "quote the value: 'a'.")]
+    [InlineData("env", "a={", "never closed: 'a'.")]
+    [InlineData("env", "a=`date`", "no command is run: 'a'.")]
+    [InlineData("env", "a=\"1\nb=5\"", "look like settings: 'a'.")]
+    [InlineData("env", "a=jdbc\\:pg\\://h/db", "*.properties: 'a'.")]
+    public async Task What_is_left_out_or_assumed_is_reported(string format, string text, string warning)
     {
         await using var cluster = await ApiCluster.StartAsync();
         var terminal = cluster.Terminal(text);
-        Assert.Equal(0, await terminal.RunAsync("import", "-", "--accept-loss"));
+        Assert.Equal(0, await terminal.RunAsync("import", "-", "--format", format, "--accept-loss"));
         Assert.Contains(warning, $"{terminal.Error}");
         Assert.Equal(Value.PlainText, cluster.Entries["a"].Type);
     }
@@ -155,14 +181,14 @@ public class ForeignFormats
     [InlineData("a=1,\\\n   #2\nb=C:\\\\\nc 3\nd\ne==\\", "a=1,#2", "b=C:\\", "c=3", "d=", "e==")]
     [InlineData("a=C:\\users\nb=\\ud83d\n=1\nc=\\ud83d\\ude00", "!1", "!2", "!3", "c=😀")]
     public async Task A_properties_file_is_read_as_Java_reads_it(string text, params string[] entries) =>
-        Assert.Equal(entries, await ReadAsync(Encoding.UTF8.GetBytes(text), name: "app.properties"));
+        Assert.Equal(entries, await ReadAsync(Encoding.UTF8.GetBytes(text), BulkFormat.Properties));
 
     [Fact]
     public async Task An_interrupted_import_of_a_table_resumes_and_keeps_its_rejected_rows()
     {
         const int Count = 3_000;
         await using var cluster = await ApiCluster.StartAsync();
-        var file = cluster.PathOf("in");
+        var file = cluster.PathOf("in.csv");
         await File.WriteAllLinesAsync(
             file, ["key,value", "a,\"1\n2\"", "bad", .. Enumerable.Range(1, Count - 1).Select(i => $"k{i},\"{i}\n\"")]);
         await cluster.InterruptImportAsync(file, $"k{Count - 1}");
@@ -192,12 +218,13 @@ public class ForeignFormats
                 Lines(entries.Select(e => $"{e.Key}='{e.Value.Replace("'", "'\\''")}'")),
                 JsonSerializer.Serialize(new { header = new { }, kvs, count = 1 }, seed % 2 == 0 ? Indented : null),
             ];
-            foreach (var file in files)
+            foreach (var (file, format) in files.Zip([BulkFormat.Csv, BulkFormat.Env, BulkFormat.Env, BulkFormat.Json]))
                 Assert.Equal(
-                    entries.Select(e => $"{e.Key}={e.Value}"), await ReadAsync(Bytes(file), piece: random.Next(1, 50)));
+                    entries.Select(e => $"{e.Key}={e.Value}"),
+                    await ReadAsync(Bytes(file), format, piece: random.Next(1, 50)));
             var java = Lines(entries.Select(e => $"{e.Key}{"=: "[seed % 3]}{string.Concat(e.Value.Select(Java))}"));
             Assert.Equal(
-                entries.Select(e => $"{e.Key}={e.Value}"), await ReadAsync(Bytes(java), name: ".properties"));
+                entries.Select(e => $"{e.Key}={e.Value}"), await ReadAsync(Bytes(java), BulkFormat.Properties));
 
             string Java(char c) => (random.Next(4) == 0 ? "\\\n  " : "")
                 + (c is < ' ' or > '~' ? $"\\u{(int)c:x4}" : char.IsLetter(c) ? $"{c}" : $"\\{c}");
@@ -220,7 +247,7 @@ public class ForeignFormats
         var text = $"key,value\n{string.Concat(rows.Select(row => $"\uFEFF\"a\",{row}\n\uFF21,{row}\n"))}";
         Assert.Equal(
             rows.SelectMany(row => new[] { $"a={row}", $"\uFF21={row}" }),
-            await ReadAsync(Encoding.UTF8.GetBytes(text), piece: piece));
+            await ReadAsync(Encoding.UTF8.GetBytes(text), BulkFormat.Csv, piece));
     }
 
     [Fact]
@@ -235,11 +262,17 @@ public class ForeignFormats
 
     private static JsonSerializerOptions Indented { get; } = new() { WriteIndented = true };
 
-    private static async Task<List<string>> ReadAsync(
-        byte[] bytes, TextWriter? notes = null, int piece = int.MaxValue, string? name = null)
+    /// <param name="entries">An entry is "key=value", and a rejected one "!" with its line.</param>
+    private static async Task AssertReadAsync(BulkFormat format, string text, string[] entries)
+    {
+        Assert.Equal(entries, await ReadAsync(Encoding.UTF8.GetBytes(text), format));
+        Assert.Equal(entries, await ReadAsync([0xFF, 0xFE, .. Encoding.Unicode.GetBytes(text)], format, piece: 1));
+    }
+
+    private static async Task<List<string>> ReadAsync(byte[] bytes, BulkFormat format, int piece = int.MaxValue)
     {
         await using var input = await BulkInput.OpenAsync(
-            new Trickle(bytes, piece), name, new(notes ?? TextWriter.Null, json: false), default);
+            new Trickle(bytes, piece), format, new(TextWriter.Null, json: false), default);
         var found = new List<string>();
         while (await input.Entries.NextAsync(default) is { } raw)
         {

@@ -1,7 +1,8 @@
 using System.Diagnostics;
-using System.IO.Compression;
 using System.Text;
+using System.Text.RegularExpressions;
 using OrleansKv.Cli.Tests.Support;
+using OrleansKv.TestKit.Processes;
 
 namespace OrleansKv.Cli.Tests.Bulk;
 
@@ -9,6 +10,8 @@ namespace OrleansKv.Cli.Tests.Bulk;
 public sealed class IntendedImports : IAsyncLifetime
 {
     private const string Entry = """{"key":"a","revision":1,"value":"1","contentType":"text/plain"}""";
+
+    private const string Csv = "--format=csv", Env = "--format=env";
 
     private ApiCluster _cluster = null!;
 
@@ -20,52 +23,23 @@ public sealed class IntendedImports : IAsyncLifetime
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
     [JqFact]
-    public async Task The_advised_command_stores_strings_as_text_in_any_encoding()
+    public async Task The_command_in_the_manual_stores_the_strings_of_a_settings_file_as_text()
     {
         const string Settings = """{"host":"db","port":5432,"tls":{"on":true},"raw":"{\"a\":\"ü\"}"}""";
-        using var packed = new MemoryStream();
-        using (var gzip = new GZipStream(packed, CompressionMode.Compress))
-            gzip.Write(Encoding.Unicode.GetBytes('\uFEFF' + Settings));
-        byte[][] files =
-        [
-            Encoding.UTF8.GetBytes(Settings), Encoding.UTF8.GetBytes('\uFEFF' + Settings), packed.ToArray(),
-            Encoding.BigEndianUnicode.GetBytes(Settings),
-        ];
-        foreach (var file in files)
-        {
-            await _cluster.RunAsync("clear", "--yes");
-            await FollowAdviceAsync(file);
-            Assert.Equal("""host=db port=5432 raw={"a":"ü"} tls={"on":true}""", Stored);
-        }
+        Assert.Contains("docs/cli.md#other-files", await ImportAsync(1, Settings));
+        await RunManualAsync("settings.json", Settings);
+        Assert.Equal("""host=db port=5432 raw={"a":"ü"} tls={"on":true}""", Stored);
     }
 
     [JqFact]
-    public async Task The_advised_command_for_the_v2_API_of_etcd_keeps_values_and_expiry()
+    public async Task The_command_in_the_manual_for_the_v2_API_of_etcd_keeps_values_and_expiry()
     {
-        await FollowAdviceAsync("""
+        await RunManualAsync("etcd-v2.json", """
             {"action":"get","node":{"dir":true,"nodes":[{"key":"/a","value":"1"},
              {"key":"/b","value":"","expiration":"2090-12-04T12:01:21.874888581-08:00","ttl":5}]}}
-            """u8.ToArray());
+            """);
         Assert.Equal("/a=1 /b=", Stored);
         Assert.Equal(2090, _cluster.Entries["/b"].ExpiresAt?.Year);
-    }
-
-    [Theory]
-    [InlineData("{\"id\": 9007199254740993}", "put quotes around numbers such as 9007199254740993")]
-    [InlineData("{\"version\": 1.10}", "put quotes around numbers such as 1.10")]
-    [InlineData("{\"a\": 1, // why\n}", "remove its comments and trailing commas")]
-    [InlineData("{\"a\": 1.5}", "as a key, run: jq")]
-    [InlineData("a;1,5\nb;2\n", "as in 'key;value'")]
-    [InlineData("a\t1\n", "with a tab between them")]
-    [InlineData("Note: a title\na,1\n", "not in a known format")]
-    [InlineData("host: db\nport: 5432\n", "The file is YAML")]
-    [InlineData("# why\n---\nlist: a, b\n", "The file is YAML")]
-    [InlineData("- key: a\n  value: 1\n", "The file is YAML")]
-    [InlineData("env: |\n  A=1\n  B=2\n", "The file is YAML")]
-    public async Task The_advice_for_a_rejected_file_fits_that_file(string text, string advice)
-    {
-        Assert.Contains(advice, await ImportAsync(1, text));
-        Assert.Equal("", Stored);
     }
 
     [Theory]
@@ -100,7 +74,7 @@ public sealed class IntendedImports : IAsyncLifetime
     [InlineData("+---+---+\n| key | value |\n+---+---+\n| a | 1 |\n+---+---+\n1 row in set (0.00 sec)\n", "a=1")]
     public async Task The_rules_and_footers_of_a_table_are_skipped(string text, string stored)
     {
-        Assert.Contains("of the table are skipped", await ImportAsync(0, text));
+        Assert.Contains("of the table are skipped", await ImportAsync(0, text, Csv));
         Assert.Equal(stored, Stored);
     }
 
@@ -112,7 +86,7 @@ public sealed class IntendedImports : IAsyncLifetime
     [InlineData("| key | value |\n| a | x \\| y |\n", 1, "", "more fields than the header")]
     public async Task Other_layout_in_a_table_is_reported(string text, int code, string stored, string said)
     {
-        Assert.Contains(said, await ImportAsync(code, text));
+        Assert.Contains(said, await ImportAsync(code, text, Csv));
         Assert.Equal(stored, Stored);
     }
 
@@ -123,7 +97,7 @@ public sealed class IntendedImports : IAsyncLifetime
     [InlineData("key,value\na,\uFEFF1\nb,\"x\n\uFEFFy\"\nü,\uFF21", "a=\uFEFF1 b=x\n\uFEFFy ü=\uFF21")]
     public async Task The_byte_order_mark_of_an_appended_file_is_not_a_part_of_its_first_row(string text, string stored)
     {
-        await ImportAsync(0, text);
+        await ImportAsync(0, text, Csv);
         Assert.Equal(stored, Stored);
     }
 
@@ -135,12 +109,13 @@ public sealed class IntendedImports : IAsyncLifetime
     [InlineData("key,value\nValue,Key\n", 0, "Value=Key", "looks like another header")]
     [InlineData("key,value\na,\"\nb,2\nc,\"\n", 0, "a=\nb,2\nc,", "lines that look like rows: 'a'")]
     [InlineData("key;value;note\r\na;1;\"x\r\nb;2;5\"\r\n", 0, "a=1", "lines that look like rows: 'a'")]
-    [InlineData("\u00A0A=1\n", 0, "\u00A0A=1", "White space around a key")]
-    [InlineData("export\u00A0A=1\n", 0, "export\u00A0A=1", "invisible character")]
+    [InlineData("\u00A0A=1\n", 0, "\u00A0A=1", "White space around a key", Env)]
+    [InlineData("export\u00A0A=1\n", 0, "export\u00A0A=1", "invisible character", Env)]
     [InlineData("key,value\na\u200B,1\n", 0, "a\u200B=1", "invisible character")]
-    public async Task A_row_is_not_dropped_or_changed_silently(string text, int code, string stored, string said)
+    public async Task A_row_is_not_dropped_or_changed_silently(
+        string text, int code, string stored, string said, string format = Csv)
     {
-        Assert.Contains(said, await ImportAsync(code, text));
+        Assert.Contains(said, await ImportAsync(code, text, format));
         Assert.Equal(stored, Stored);
     }
 
@@ -148,13 +123,13 @@ public sealed class IntendedImports : IAsyncLifetime
     [InlineData(",key,value\n0,a b,1\n"), InlineData("key,value,\na,1,\n"), InlineData("Title,,\nkey,value\na,1\n")]
     [InlineData("key,value\na,\"{\n \"\"x\"\": 1,\n \"\"y\"\": 2\n}\"\n"), InlineData("key,value\na,\"1,2\n\"\n")]
     public async Task An_ordinary_table_gets_no_warning(string text) =>
-        Assert.Equal(["Imported 1 of 1 line."], (await ImportAsync(0, text)).TrimEnd().Split('\n')[1..]);
+        Assert.Equal(["Imported 1 of 1 line."], (await ImportAsync(0, text, Csv)).TrimEnd().Split('\n')[1..]);
 
     [Fact]
     public async Task A_PEM_block_does_not_swallow_the_setting_after_it()
     {
         const string Pem = "-----BEGIN X-----\nYQ==\n-----END X-----";
-        Assert.Contains("not NAME=value", await ImportAsync(1, $"CERT={Pem}\n{Pem}\n\nKEY=\n{Pem}\n"));
+        Assert.Contains("not NAME=value", await ImportAsync(1, $"CERT={Pem}\n{Pem}\n\nKEY=\n{Pem}\n", Env));
         Assert.Equal($"{Pem}\n{Pem}", Encoding.UTF8.GetString(_cluster.Entries["CERT"].Bytes));
     }
 
@@ -164,7 +139,7 @@ public sealed class IntendedImports : IAsyncLifetime
     {
         var pem = $"-----BEGIN {first}-----\nYQ==\n-----END {first}-----\n"
             + $"-----BEGIN {second}-----\nYWI=\n-----END {second}-----";
-        await ImportAsync(0, $"CERT={pem}\n");
+        await ImportAsync(0, $"CERT={pem}\n", Env);
         Assert.Equal($"CERT={pem}", Stored);
     }
 
@@ -172,13 +147,13 @@ public sealed class IntendedImports : IAsyncLifetime
     [InlineData("key,value,note\na,1,x\n", "These columns are not imported")]
     [InlineData("a,1\nkey,value\nb,2\n", "The header has 1 line")]
     [InlineData("key|value\n---|---\na|1\n", "The rules and the row count")]
-    [InlineData("A=\u00FC\n", "Line 1 is not UTF-8")]
-    [InlineData("{\"key\":\"a\",\"value\":1}\n{\"key\":\"b\",\"value\":\"YQ==\",\"flags\":0}", "Line 2 is from Consul")]
-    public async Task With_json_a_warning_about_the_file_is_an_object(string text, string warning)
+    [InlineData("{\"key\":\"a\",\"value\":1}\n{\"key\":\"b\",\"value\":\"YQ==\",\"flags\":0}", "Line 2 is from Consul",
+        "--format=json")]
+    public async Task With_json_a_warning_about_the_file_is_an_object(string text, string warning, string format = Csv)
     {
         var file = _cluster.PathOf("input");
         await File.WriteAllBytesAsync(file, Encoding.Latin1.GetBytes(text));
-        var run = await _cluster.RunAsync("import", file, "--json", "--accept-loss");
+        var run = await _cluster.RunAsync("import", file, format, "--json", "--accept-loss");
         Assert.Contains($"{{\"warning\":\"{warning}", $"{run.Error}");
     }
 
@@ -251,15 +226,15 @@ public sealed class IntendedImports : IAsyncLifetime
         """, "Consul namespaces", "a=2")]
     [InlineData("""{"kvs":[{"key":"YQ==","mod_revision":2,"value":"MQ==","lease":7587}]}""", "etcd leases", "a=1")]
     [InlineData("""{"kvs":[{"key":"YQ==","mod_revision":2}]}""", "--keys-only", "a=")]
-    [InlineData("key,value,ttl\na,1,60\n", "does not expire", "a=1")]
-    [InlineData("b,2\nkey,value\na,1\n", "above the header", "a=1")]
-    [InlineData("a=\"C:\\new\"", "use single quotes", "a=C:\new")]
+    [InlineData("key,value,ttl\na,1,60\n", "does not expire", "a=1", Csv)]
+    [InlineData("b,2\nkey,value\na,1\n", "above the header", "a=1", Csv)]
+    [InlineData("a=\"C:\\new\"", "use single quotes", "a=C:\new", Env)]
     public async Task An_entry_that_loses_a_part_is_imported_only_if_the_user_accepts_that(
-        string text, string loss, string stored)
+        string text, string loss, string stored, string format = "--format=json")
     {
-        Assert.Matches($"{loss}.*use --accept-loss", await ImportAsync(1, text));
+        Assert.Matches($"{loss}.*use --accept-loss", await ImportAsync(1, text, format));
         Assert.Equal("", Stored);
-        Assert.Contains(loss, await ImportAsync(0, text, "--accept-loss"));
+        Assert.Contains(loss, await ImportAsync(0, text, format, "--accept-loss"));
         Assert.Equal(stored, Stored);
     }
 
@@ -272,13 +247,12 @@ public sealed class IntendedImports : IAsyncLifetime
         Assert.Equal(code, await _cluster.Terminal().RunAsync("import", _cluster.PathOf("in")));
     }
 
-    /// <summary>Runs the command that import prints for a file in a shell, as a user who copies it would.</summary>
-    private async Task FollowAdviceAsync(byte[] file)
+    /// <summary>Runs the manual's command for a file in a shell, as a user who copies it would.</summary>
+    private async Task RunManualAsync(string file, string text)
     {
-        await File.WriteAllBytesAsync(_cluster.PathOf("FILE"), file);
-        var terminal = _cluster.Terminal();
-        Assert.Equal(1, await terminal.RunAsync("import", _cluster.PathOf("FILE")));
-        var command = $"{terminal.Error}".Split("run: ")[1];
+        await File.WriteAllTextAsync(_cluster.PathOf(file), text);
+        var manual = await File.ReadAllTextAsync(Path.Combine(Repository.Root, "docs", "cli.md"));
+        var command = Regex.Match(manual, $@"jq -c '[^']*' \\\s+{file} \| kv import -").Value;
         using var shell = Process.Start(new ProcessStartInfo("sh", ["-c", $"kv() {{ cat; }}; {command}"])
         {
             WorkingDirectory = _cluster.Folder,

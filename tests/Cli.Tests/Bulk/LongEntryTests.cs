@@ -33,7 +33,7 @@ public class LongEntryTests
             }
             var notes = new ImportNotes(TextWriter.Null, json: false);
             using var reader = new CsvEntries(
-                new Pieces(text, random.Next(1, 2000)), new(';', 1, isPadded), new(true, notes), notes, Longest);
+                new Pieces(text, random.Next(1, 2000)), new(';', 1, isPadded), notes, Longest);
             Assert.Equal(expected, await ReadAsync(reader));
         }
     }
@@ -71,16 +71,16 @@ public class LongEntryTests
     }
 
     [Theory, Tier(2)]
-    [InlineData("key,value\na,\"", "\"\nb,2\n", "b = 2")]
-    [InlineData("key,value\na,\"", "\nb,2\n", "its quote is never closed")]
-    [InlineData("\n{\"key\":\"a\",\"value\":\"", "\"}\n{\"key\":\"b\",\"value\":2}", "b = 2")]
-    [InlineData("b=2\na=", "\n", "b = 2")]
-    public async Task An_import_names_the_line_and_the_limit(string before, string after, string said)
+    [InlineData("csv", "key,value\na,\"", "\"\nb,2\n", "b = 2")]
+    [InlineData("csv", "key,value\na,\"", "\nb,2\n", "its quote is never closed")]
+    [InlineData("json", "\n{\"key\":\"a\",\"value\":\"", "\"}\n{\"key\":\"b\",\"value\":2}", "b = 2")]
+    [InlineData("env", "b=2\na=", "\n", "b = 2")]
+    public async Task An_import_names_the_line_and_the_limit(string format, string before, string after, string said)
     {
         await using var cluster = await ApiCluster.StartAsync();
         var terminal = cluster.Terminal();
         terminal.RawInput = Encoding.UTF8.GetBytes(before + new string('é', 9 << 20) + after);
-        Assert.Equal(1, await terminal.RunAsync("import", "-", "--dry-run"));
+        Assert.Equal(1, await terminal.RunAsync("import", "-", "--format", format, "--dry-run"));
         Assert.Matches("(Line |\"line\":)2.*the limit for a value is 1,048,576 bytes", $"{terminal.Error}");
         Assert.Contains(said, $"{terminal.Out}{terminal.Error}");
     }

@@ -142,6 +142,7 @@ public sealed class Homes : IDisposable
     [InlineData("{", "cluster.json is not valid: ")]
     [InlineData("[]", "cluster.json is not valid: it must be an object")]
     [InlineData("{\n  \"nodes\": [\"kv1\"],\n  tls\n}", "(line 3, byte 3).")]
+    [InlineData("{\n\0}", "cluster.json is not valid: line 2 has zero bytes")]
     [InlineData("# nodes\nnodes:\n  - kv1\n", "cluster.json is not valid: it looks like YAML")]
     [InlineData("""{ "nodes": ["kv1"], "tls": true }""", "cluster.json is not valid: \"tls\" has the wrong type.")]
     [InlineData("""{ "nodes": { "A": {} } }""", "cluster.json names no nodes with an \"http\" address.")]

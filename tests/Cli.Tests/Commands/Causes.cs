@@ -44,7 +44,7 @@ public sealed class Causes : IAsyncLifetime
     public async Task A_dry_run_of_an_import_shows_each_entry_as_JSON()
     {
         var terminal = _cluster.Terminal("key,value,contentType,expiresAt\na,1,application/json,2100-01-01T00:00Z\n");
-        Assert.Equal(0, await terminal.RunAsync("import", "-", "--dry-run", "--json"));
+        Assert.Equal(0, await terminal.RunAsync("import", "-", "--format", "csv", "--dry-run", "--json"));
         Assert.StartsWith(
             """{"key":"a","value":1,"expiresAt":"2100-01-01T00:00:00Z"}""" + "\n{\"lines\":1,", $"{terminal.Out}");
     }

@@ -43,8 +43,6 @@ public class Scripts
     [Theory]
     [InlineData("utf-16le", "\uFEFF")]
     [InlineData("utf-16be", "\uFEFF")]
-    [InlineData("utf-16le", "")]
-    [InlineData("utf-16be", "")]
     [InlineData("utf-8", "\uFEFF")]
     public async Task A_script_may_be_UTF_16(string encoding, string mark)
     {
@@ -53,13 +51,26 @@ public class Scripts
         Assert.Equal((0, Text, ""), await RunAsync(script));
     }
 
+    [Theory]
+    [InlineData("utf-16le"), InlineData("utf-16be")]
+    public async Task UTF_16_without_a_byte_order_mark_is_not_executed(string encoding)
+    {
+        await using var cluster = await ApiCluster.StartAsync();
+        var terminal = cluster.Terminal();
+        terminal.RawInput = Encoding.GetEncoding(encoding).GetBytes("SET k v\r\nSET l w");
+        Assert.Equal(1, await terminal.RunAsync());
+        Assert.StartsWith("Line 1 of standard input was not executed: it has zero bytes", $"{terminal.Error}");
+        Assert.Empty(cluster.Entries);
+    }
+
     [Fact]
     public async Task Only_a_command_that_is_not_Unicode_is_rejected()
     {
         var utf16 = Encoding.Unicode;
-        Assert.Equal(
-            (1, "ab", "Line 2 of standard input was not executed: it is not valid UTF-16.\n"),
-            await RunAsync([.. utf16.GetBytes("SET k a\nSET k "), 0x3D, 0xD8, .. utf16.GetBytes("\nAPPEND k b")]));
+        var run = await RunAsync(
+            [.. utf16.GetBytes("\uFEFFSET k a\nSET k "), 0x3D, 0xD8, .. utf16.GetBytes("\nAPPEND k b")]);
+        Assert.Equal((1, "ab"), (run.Code, run.Value));
+        Assert.Matches("^Line 2 of standard input was not executed: it is not valid in the encoding .*$", run.Errors);
         Assert.Equal((0, "v", ""), await RunAsync(Encoding.Latin1.GetBytes("# für\nSET k v")));
     }
 

@@ -72,10 +72,9 @@ public class NotUtf8
         terminal.RawInput = script;
         Assert.Equal(1, await terminal.RunAsync());
         Assert.Equal(["a", "b"], cluster.Entries.Keys.Order());
-        Assert.StartsWith(
-            "Line 2 of standard input was not executed: byte 8 of the line (0xE9) is not UTF-8. Store a binary "
-            + "value with @file.\n",
-            terminal.Error.ToString(), StringComparison.Ordinal);
+        Assert.Matches(
+            "^Line 2 of standard input was not executed: it is not UTF-8.*iconv.* Store a binary value with @file.\n",
+            terminal.Error.ToString());
         Assert.Contains("Line 5", terminal.Error.ToString(), StringComparison.Ordinal);
         Assert.EndsWith("2\n", terminal.Out.ToString(), StringComparison.Ordinal);
     }
@@ -96,7 +95,7 @@ public class NotUtf8
         var json = cluster.Terminal();
         json.RawInput = [(byte)'"', .. Latin1, (byte)'"'];
         Assert.Equal(1, await json.RunAsync("set", "json", "@-", "--type", "application/json"));
-        Assert.Equal("The value is not JSON: it is not UTF-8.\n", json.Error.ToString());
+        Assert.StartsWith("The value is not JSON: line 1 is not UTF-8. Spreadsheets", json.Error.ToString());
     }
 
     [Theory]

@@ -89,22 +89,22 @@ public sealed class SettingsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Text_is_read_in_its_encoding_and_a_guess_is_logged()
+    public async Task Text_is_read_in_its_encoding_and_never_guessed()
     {
         (string Hex, string Type, string? Expected, string? Logged)[] cases =
         [
             ("EFBBBF70C3A4", Value.PlainText, "pä", null),
             ("FFFE7000E400", Value.Binary, "pä", null),
             ("FEFF007000E4", Value.Binary, "pä", null),
-            ("70006100", Value.PlainText, "pa", null),
+            ("70006100", Value.PlainText, null, "Error"),
             ("007000E4", "text/plain; charset=utf-16", "pä", null),
             ("1F044F04", "text/plain; charset=UTF-16LE", "Пя", null),
             ("70E4", "text/plain; charset=\"ISO-8859-1\"", "pä", null),
             ("70C3A4", "text/plain; charset=ISO-8859-1", "pä", null),
             ("CFFF", "text/plain; charset=windows-1251", "Пя", null),
-            ("70E480", Value.Binary, "pä€", "Warning"),
-            ("70E4", Value.PlainText, "pä", "Warning"),
-            ("C3A4E4", "text/plain; charset=unknown", "ää", "Warning"),
+            ("70E480", Value.Binary, null, "Error"),
+            ("70E4", Value.PlainText, null, "Error"),
+            ("C3A4E4", "text/plain; charset=unknown", null, "Error"),
             ("FFFE3DD8", Value.Binary, null, "Error"),
             ("89504E470D0A1A0A0000", "image/png", null, "Error"),
         ];
@@ -120,7 +120,9 @@ public sealed class SettingsTests : IAsyncLifetime
     [Fact]
     public async Task A_malformed_file_fails_the_start_and_later_leaves_the_last_settings()
     {
-        await _store.TrySetAsync("config/", new(Encoding.Latin1.GetBytes("""{"A": "ä"}"""), Value.Binary));
+        await _store.TrySetAsync("config/", new(Encoding.Latin1.GetBytes("{\n\"A\": \"ä\"}"), Value.Binary));
+        Assert.Matches("line 2 is not UTF-8.*iconv", Assert.Throws<FormatException>(() => Build()).Message);
+        await _store.SetStringAsync("config/", """{"A": "ä"}""");
         using var settings = Build();
         await _store.SetStringAsync("config/", "{\n\"A\": secret}");
         settings.Reload();

@@ -6,11 +6,9 @@ namespace OrleansKv.Cli.Bulk;
 internal static class BackupInput
 {
     /// <param name="path">A file, or a pipe; '-' is standard input.</param>
-    /// <param name="command">The command to suggest in error messages, such as "restore".</param>
     /// <exception cref="CliException">There is no such file, or it has another format.</exception>
     /// <exception cref="BadBackupException">It is damaged.</exception>
-    public static async Task<BackupReader> OpenAsync(
-        Terminal terminal, string path, string command, CancellationToken cancellation)
+    public static async Task<BackupReader> OpenAsync(Terminal terminal, string path, CancellationToken cancellation)
     {
         if (Devices.IsStandardInput(path) && terminal.InputIsTerminal)
             throw CliException.Usage("A backup cannot be typed: name a file, or redirect standard input from one.");
@@ -24,10 +22,6 @@ internal static class BackupInput
                     $"'{path}' has {Print.Count(before, "byte")} of text before the backup and {after:N0} after it, "
                     + "probably messages that were redirected into it. They are ignored; the backup is intact.");
             return reader;
-        }
-        catch (BadBackupException e) when (ForeignFiles.Describe(e.Head.Span, command) is { } what)
-        {
-            throw CliException.Usage($"'{path}' is {what}");
         }
         catch (BadBackupException e) when (e.Head.Span is [(byte)'{' or (byte)'[', ..])
         {

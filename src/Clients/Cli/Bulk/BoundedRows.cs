@@ -35,7 +35,7 @@ internal sealed class BoundedRows(TextReader text, CsvLayout layout, int maxByte
 
     private bool IsRowTooLong => _rowBytes > maxBytes || (_rowBytes > 0 && _rowSeparators >= MaxFields);
 
-    private bool MayBeAtMark => _rowBytes == 0 && _buffer[_begin] == TextDecoder.Mark[0];
+    private bool MayBeAtMark => _rowBytes == 0 && _buffer[_begin] == ByteText.Mark[0];
 
     /// <exception cref="LongRowException">
     /// The current row is too long, and its rest was skipped. The next read starts at the next row.
@@ -43,7 +43,7 @@ internal sealed class BoundedRows(TextReader text, CsvLayout layout, int maxByte
     public override async ValueTask<int> ReadAsync(Memory<char> buffer, CancellationToken cancellationToken = default)
     {
         if (IsRowTooLong) throw await SkipRowAsync(cancellationToken);
-        while (await IsAtMarkAsync(cancellationToken)) _begin += TextDecoder.Mark.Length;
+        while (await IsAtMarkAsync(cancellationToken)) _begin += ByteText.Mark.Length;
         if (!await HasMoreAsync(cancellationToken)) return 0;
         var first = _begin;
         var end = Math.Min(_end, first + buffer.Length);
@@ -56,7 +56,7 @@ internal sealed class BoundedRows(TextReader text, CsvLayout layout, int maxByte
     private async ValueTask<bool> IsAtMarkAsync(CancellationToken cancellation)
     {
         if (!await HasMoreAsync(cancellation) || !MayBeAtMark) return false;
-        while (_end - _begin < TextDecoder.Mark.Length)
+        while (_end - _begin < ByteText.Mark.Length)
         {
             _buffer.AsSpan(_begin.._end).CopyTo(_buffer);
             _end -= _begin;
@@ -65,7 +65,7 @@ internal sealed class BoundedRows(TextReader text, CsvLayout layout, int maxByte
             if (read == 0) return false;
             _end += read;
         }
-        return _buffer.AsSpan(_begin).StartsWith(TextDecoder.Mark);
+        return _buffer.AsSpan(_begin).StartsWith(ByteText.Mark);
     }
 
     private async ValueTask<LongRowException> SkipRowAsync(CancellationToken cancellation)

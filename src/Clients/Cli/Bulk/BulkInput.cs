@@ -2,27 +2,44 @@ using System.Buffers;
 using System.IO.Compression;
 using System.IO.Pipelines;
 using System.Text;
+using System.Text.RegularExpressions;
 
 namespace OrleansKv.Cli.Bulk;
 
-/// <summary>A file opened for import. Its compression, encoding and format are detected from its first bytes.</summary>
-internal sealed class BulkInput(Stream text, IEntryReader entries) : IAsyncDisposable
+/// <summary>
+/// A file opened for import. A file in the wrong format is refused here with one message, instead of line by line.
+/// </summary>
+internal sealed partial class BulkInput(Stream text, IEntryReader entries) : IAsyncDisposable
 {
-    private const int MarkBytes = 4;
-
-    /// <summary>How many bytes are read ahead before format detection gives up.</summary>
+    /// <summary>The most bytes that are read ahead to find the first entry or the header.</summary>
     private const int HeadBytes = 64 * 1024;
+
+    /// <summary>A zero among this many first bytes condemns the whole file; a later one only its entry.</summary>
+    private const int BinaryBytes = 1024;
 
     // Without strict validation, a truncated gzip file would look complete.
     static BulkInput() => AppContext.SetSwitch("System.IO.Compression.UseStrictValidation", true);
 
     public IEntryReader Entries => entries;
 
+    /// <summary>Reads no more than necessary, so that slow input is imported as it arrives.</summary>
     /// <param name="notes">Receives messages for the user about how the file is interpreted.</param>
-    /// <exception cref="CliException">It is something that must be converted first; the message says how.</exception>
-    public static Task<BulkInput> OpenAsync(
-        Stream stream, string? name, ImportNotes notes, CancellationToken cancellation) =>
-        DecodeAsync(stream, name, [], notes, cancellation);
+    /// <exception cref="CliException">The file is empty, or does not have this format.</exception>
+    public static async Task<BulkInput> OpenAsync(
+        Stream stream, BulkFormat format, ImportNotes notes, CancellationToken cancellation)
+    {
+        var pipe = await UnicodeText.AsUtf8Async(await UnpackAsync(stream, cancellation), cancellation);
+        var text = pipe.AsStream();
+        var read = await pipe.ReadAtLeastAsync(4, cancellation);
+        while (true)
+        {
+            var head = Encoding.Latin1.GetString(read.Buffer);
+            var entries = Open(text, format, head, isLast: read.IsCompleted || head.Length >= HeadBytes, notes);
+            pipe.AdvanceTo(read.Buffer.Start, entries is null ? read.Buffer.End : read.Buffer.Start);
+            if (entries is not null) return new(text, entries);
+            read = await pipe.ReadAsync(cancellation);
+        }
+    }
 
     public ValueTask DisposeAsync()
     {
@@ -30,65 +47,57 @@ internal sealed class BulkInput(Stream text, IEntryReader entries) : IAsyncDispo
         return text.DisposeAsync();
     }
 
-    /// <param name="decoders">The shell commands that would turn the file into this stream, for advice.</param>
-    private static async Task<BulkInput> DecodeAsync(
-        Stream stream, string? name, string[] decoders, ImportNotes notes, CancellationToken cancellation)
+    private static async Task<PipeReader> UnpackAsync(Stream stream, CancellationToken cancellation)
     {
         var pipe = PipeReader.Create(stream);
-        var read = await pipe.ReadAtLeastAsync(MarkBytes, cancellation);
-        var mark = read.Buffer.Slice(0, Math.Min(MarkBytes, read.Buffer.Length)).ToArray();
-        pipe.AdvanceTo(read.Buffer.GetPosition(mark is [0xEF, 0xBB, 0xBF, ..] ? 3 : 0));
-        if (mark is [0x1F, 0x8B, ..])
-            return await DecodeAsync(
-                new GZipStream(pipe.AsStream(), CompressionMode.Decompress), name, [.. decoders, "gunzip"], notes,
-                cancellation);
-        var encoding = EncodingOf(mark);
-        if (encoding is not null)
-        {
-            var utf8 = Encoding.CreateTranscodingStream(pipe.AsStream(), encoding, new UTF8Encoding(false));
-            var source = mark switch
-            {
-                [0, ..] => "utf-16be",
-                [< 0xFE, ..] => "utf-16le",
-                _ => encoding is UTF32Encoding ? "utf-32" : "utf-16",
-            };
-            decoders = [.. decoders, $"iconv -f {source} -t utf-8"];
-            return await OpenTextAsync(PipeReader.Create(utf8), isUtf8: true, name, decoders, notes, cancellation);
-        }
-        return await OpenTextAsync(pipe, isUtf8: mark is [0xEF, 0xBB, 0xBF, ..], name, decoders, notes, cancellation);
+        var read = await pipe.ReadAtLeastAsync(2, cancellation);
+        var isGzip = read.Buffer.Slice(0, Math.Min(2, read.Buffer.Length)).ToArray() is [0x1F, 0x8B];
+        pipe.AdvanceTo(read.Buffer.Start);
+        return isGzip ? PipeReader.Create(new GZipStream(pipe.AsStream(), CompressionMode.Decompress)) : pipe;
     }
 
-    /// <summary>
-    /// Detects the format and opens its reader. Reads no more than necessary, so that slow input is imported as it
-    /// arrives.
-    /// </summary>
-    private static async Task<BulkInput> OpenTextAsync(
-        PipeReader pipe, bool isUtf8, string? name, string[] decoders, ImportNotes notes,
-        CancellationToken cancellation)
+    /// <param name="head">The first bytes, as <see cref="ByteText"/>.</param>
+    /// <param name="isLast">Whether the head cannot grow any further.</param>
+    /// <returns>Null if a longer head is needed.</returns>
+    private static IEntryReader? Open(Stream text, BulkFormat format, string head, bool isLast, ImportNotes notes)
     {
-        while (true)
+        if (head.Length < HeadBytes && !head.AsSpan().ContainsAnyExcept(" \t\r\n"))
+            return isLast ? throw CliException.Usage("The input is empty: check the command that produced it.") : null;
+        CheckIsText(head);
+        // 'kv export' writes JSON whatever the file is called.
+        if (head.StartsWith("{\"key\":", StringComparison.Ordinal)) format = BulkFormat.Json;
+        switch (format)
         {
-            var read = await pipe.ReadAsync(cancellation);
-            var skipped = read.Buffer.FirstSpan is [0xEF, 0xBB, 0xBF, ..] ? 3 : 0; // that of UTF-16, converted
-            var head = read.Buffer.Slice(skipped);
-            var format = BulkFormat.Of(
-                head.ToArray(), read.IsCompleted, isFull: head.Length >= HeadBytes, name, decoders);
-            pipe.AdvanceTo(head.Start, format is null ? head.End : head.Start);
-            if (format is null) continue;
-            var text = pipe.AsStream();
-            return new(text, format.Open(text, new(isUtf8, notes), notes));
+            case BulkFormat.Env:
+                notes.Inform("Reading it as a .env file.");
+                return new EnvEntries(text);
+            case BulkFormat.Properties:
+                notes.Inform("Reading it as a .properties file.");
+                return new PropertiesEntries(text);
+            case BulkFormat.Csv:
+                return CsvLayout.Find(head, isLast, notes) is { } layout ? new CsvEntries(text, layout, notes) : null;
+            default:
+                if (JsonLine().IsMatch(head)) return new DumpEntries(new(text), notes);
+                return isLast ? throw CliException.Usage($"The input is not JSON. {BulkFormats.Advice}") : null;
         }
     }
 
-    /// <summary>
-    /// Detects UTF-16 or UTF-32 by its byte order mark, and UTF-16 also by the zero bytes of leading ASCII characters.
-    /// </summary>
-    /// <returns>The encoding; null if the file needs no conversion.</returns>
-    private static Encoding? EncodingOf(byte[] head) => head switch
+    private static void CheckIsText(string head)
     {
-        [0xFF, 0xFE, 0, 0] => new UTF32Encoding(bigEndian: false, byteOrderMark: true, throwOnInvalidCharacters: true),
-        [0xFF, 0xFE, ..] or [not 0, 0, not 0, 0] => new UnicodeEncoding(false, true, throwOnInvalidBytes: true),
-        [0xFE, 0xFF, ..] or [0, not 0, 0, not 0] => new UnicodeEncoding(true, true, throwOnInvalidBytes: true),
-        _ => null,
-    };
+        if (head.StartsWith("OKVBAK", StringComparison.Ordinal)
+            || head.Contains("\nOKVBAK\r\n", StringComparison.Ordinal))
+            throw CliException.Usage("The file is a backup: 'kv restore' reads it.");
+        var zero = head.IndexOf('\0', 0, Math.Min(head.Length, BinaryBytes));
+        if (zero >= 0)
+            throw CliException.Usage(
+                $"Line {head.AsSpan(0, zero).Count('\n') + 1} {UnicodeText.ProblemOf([0])}. Unpack an archive first, "
+                + "and save a spreadsheet as CSV; for a database or its snapshot, see docs/cli.md#other-files.");
+    }
+
+    /// <summary>
+    /// Matches a line that begins an object or an array, but not "[section]". Messages may precede it in a redirected
+    /// export.
+    /// </summary>
+    [GeneratedRegex($$"""(^|\n)({{ByteText.Mark}})?[ \t\r]*(\{|\[\s*[]{["\d])""", RegexOptions.ExplicitCapture)]
+    private static partial Regex JsonLine();
 }

@@ -1,6 +1,5 @@
 using System.Runtime.InteropServices;
 using System.Text.Json;
-using System.Text.Unicode;
 using OrleansKv.Cli.Store;
 
 namespace OrleansKv.Cli.Bulk;
@@ -68,7 +67,7 @@ internal static class BulkLine
     /// <exception cref="FormatException">The line cannot be imported; the message says why.</exception>
     public static BulkEntry Parse(ReadOnlyMemory<byte> line, DumpOrigin origin = default, bool isInArray = false)
     {
-        if (!Utf8.IsValid(line.Span)) throw NotUtf8(line.Span);
+        if (UnicodeText.ProblemOf(line.Span) is { } problem) throw new FormatException($"the line {problem}");
         try
         {
             using var document = JsonDocument.Parse(line, ValueJson.Deep);
@@ -157,21 +156,6 @@ internal static class BulkLine
         }
     }
 
-    private static FormatException NotUtf8(ReadOnlySpan<byte> line)
-    {
-        try
-        {
-            _ = Utf8Text.Decode(line);
-            return new("the line is not UTF-8");
-        }
-        catch (FormatException e)
-        {
-            return new(
-                $"{e.Message}; convert the file, for example with 'iconv -f latin1 -t utf-8', "
-                + "or give bytes as \"base64\"");
-        }
-    }
-
     private static Dictionary<string, JsonElement> MembersOf(JsonElement line)
     {
         var members = new Dictionary<string, JsonElement>(StringComparer.Ordinal);
@@ -194,7 +178,7 @@ internal static class BulkLine
         "flags" or "lease" or "version" =>
             "if this was made from a dump of etcd or Consul, import the dump itself, whose values are base64",
         "ifMatch" or "ifNoneMatch" => "import puts unconditionally; " + Allowed,
-        _ => Allowed,
+        _ => $"{Allowed}. For a JSON document such as a settings file, see docs/cli.md#other-files",
     });
 
     /// <summary>

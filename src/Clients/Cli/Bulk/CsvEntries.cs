@@ -1,3 +1,4 @@
+using System.Text;
 using CsvHelper;
 
 namespace OrleansKv.Cli.Bulk;
@@ -15,7 +16,6 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
 
     private readonly StreamReader _text;
     private readonly CsvLayout _layout;
-    private readonly TextDecoder _decoder;
     private readonly ImportNotes _notes;
     private readonly BoundedRows _rows;
     private CsvReader _parser;
@@ -38,10 +38,11 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
     /// </summary>
     private (long First, long Next, long Last) _swallowed = (0, 1, 0);
 
-    public CsvEntries(
-        Stream stream, CsvLayout layout, TextDecoder decoder, ImportNotes notes, int longest = ByteLines.MaxBytes)
+    public CsvEntries(Stream stream, CsvLayout layout, ImportNotes notes, int longest = ByteLines.MaxBytes)
     {
-        (_text, _layout, _decoder, _notes) = (TextDecoder.Open(stream), layout, decoder, notes);
+        _text = new(stream, Encoding.Latin1, detectEncodingFromByteOrderMarks: false, bufferSize: 64 * 1024);
+        _layout = layout;
+        _notes = notes;
         _rows = new(_text, layout, longest);
         _parser = StartParser();
     }
@@ -75,7 +76,7 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
 
     private static bool IsEmpty(string cell) => !cell.AsSpan().ContainsAnyExcept(' ', '\t');
 
-    private static string Name(string cell) => TextDecoder.WithoutMark(cell).Trim(' ', '\t');
+    private static string Name(string cell) => ByteText.WithoutMark(cell).Trim(' ', '\t');
 
     private static string Joined(string name) => string.Concat(name.Split('_', '-', ' '));
 
@@ -212,7 +213,7 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
                 .SelectMany(name => places[name]),
         ];
         if (others.Count > 0)
-            _notes.Warn($"These columns are not imported: '{TextDecoder.Show(string.Join("', '", others))}'.");
+            _notes.Warn($"These columns are not imported: '{ByteText.Show(string.Join("', '", others))}'.");
     }
 
     private RawEntry Fill(RawEntry entry, string[] row, string[] header)
@@ -251,33 +252,8 @@ internal sealed class CsvEntries : IEntryReader, IDisposable
         }
 
         string? Cell(int known) =>
-            _columns[known] is >= 0 and var at && at < row.Length ? _decoder.Decode(row[at], entry.Line) : null;
+            _columns[known] is >= 0 and var at && at < row.Length ? ByteText.Decode(row[at]) : null;
 
         string? Optional(int known) => Cell(known)?.Trim() is { Length: > 0 } text ? text : null;
-    }
-}
-
-/// <param name="LinesAbove">The lines before the header, such as a title.</param>
-/// <param name="IsPadded">
-/// Whether the header has spaces or tabs beside its separators. If so, the fields of all rows are trimmed.
-/// </param>
-internal sealed record CsvLayout(char Separator, int LinesAbove, bool IsPadded)
-{
-    public string SeparatorName => Separator == '\t' ? "a tab" : $"'{Separator}'";
-
-    /// <param name="declared">The separator that a line "sep=" has named.</param>
-    /// <returns>Null if the line is not a header.</returns>
-    public static CsvLayout? Of(string line, int linesAbove, char? declared)
-    {
-        foreach (var separator in $"{declared},;\t|")
-        {
-            var cells = line.Split(separator);
-            if (Find("key") is { } key && Find("value") is { } value)
-                return new(separator, linesAbove, key.Trim(' ', '\t') != key || value.Trim(' ', '\t') != value);
-
-            string? Find(string name) => cells.FirstOrDefault(
-                cell => cell.Trim(' ', '\t', '"').Equals(name, StringComparison.OrdinalIgnoreCase));
-        }
-        return null;
     }
 }

@@ -5,7 +5,7 @@ using OrleansKv.Cli.Store;
 namespace OrleansKv.Cli.Bulk;
 
 /// <summary>The assignments of a .env file, by the rules that its many readers have in common (docs/cli.md).</summary>
-internal sealed partial class EnvEntries(Stream stream, TextDecoder decoder) : IEntryReader
+internal sealed partial class EnvEntries(Stream stream) : IEntryReader
 {
     private const string Escapes = "nrt\"\\$";
     private const string Meanings = "\n\r\t\"\\$";
@@ -28,8 +28,6 @@ internal sealed partial class EnvEntries(Stream stream, TextDecoder decoder) : I
 
     private long _number;
 
-    public static bool IsAssignment(string line) => Assignment().IsMatch(line);
-
     public static bool IsBlankOrComment(string line) => line.AsSpan().TrimStart(" \t") is [] or ['#', ..];
 
     public async ValueTask<RawEntry?> NextAsync(CancellationToken cancellation)
@@ -37,7 +35,7 @@ internal sealed partial class EnvEntries(Stream stream, TextDecoder decoder) : I
         if (_swallowed.TryDequeue(out var swallowed))
             return new(++_number, swallowed.Line)
             {
-                Key = TextDecoder.Show(swallowed.Name),
+                Key = ByteText.Show(swallowed.Name),
                 Problem = $"the line is inside the rejected value of line {_rejectedLine:N0}",
             };
         if (await _lines.BeginAsync(cancellation) is not { } line) return null;
@@ -51,7 +49,7 @@ internal sealed partial class EnvEntries(Stream stream, TextDecoder decoder) : I
         try
         {
             var (name, rest) = (match.Groups["name"].Value, line[match.Length..]);
-            entry = entry with { Key = TextDecoder.Show(name) };
+            entry = entry with { Key = ByteText.Show(name) };
             var text = rest.TrimStart(' ', '\t') switch
             {
                 [('"' or '\'' or '`') and var quote, .. var inside] => await QuotedAsync(quote, inside, cancellation),
@@ -62,8 +60,8 @@ internal sealed partial class EnvEntries(Stream stream, TextDecoder decoder) : I
             if (text.Value.Length > Limits.ValueBytes) throw TooLong();
             return entry with
             {
-                Key = decoder.Decode(name, entry.Line),
-                Text = text with { Value = decoder.Decode(text.Value, entry.Line) },
+                Key = ByteText.Decode(name),
+                Text = text with { Value = ByteText.Decode(text.Value) },
             };
         }
         catch (FormatException e)
@@ -71,6 +69,8 @@ internal sealed partial class EnvEntries(Stream stream, TextDecoder decoder) : I
             return entry with { Problem = e.Message };
         }
     }
+
+    private static bool IsAssignment(string line) => Assignment().IsMatch(line);
 
     private static FormatException TooLong() => new(Content.TooLong().Message);
 

@@ -1,4 +1,3 @@
-using System.Text;
 using OrleansKv.Cli.Http;
 
 namespace OrleansKv.Cli.Bulk;
@@ -54,14 +53,13 @@ internal sealed class Import(
         return End(ended.Done, stop.IsCancellationRequested);
     }
 
-    private static bool IsUnreadable(Exception e) =>
-        e is IOException or InvalidDataException or DecoderFallbackException;
+    private static bool IsUnreadable(Exception e) => e is IOException or InvalidDataException;
 
     private async Task<BulkInput> OpenAsync(Stream stream, CancellationToken cancellation)
     {
         try
         {
-            return await BulkInput.OpenAsync(stream, file, _notes, cancellation);
+            return await BulkInput.OpenAsync(stream, options.Format, _notes, cancellation);
         }
         catch (Exception e) when (IsUnreadable(e))
         {
@@ -282,7 +280,7 @@ internal sealed class Import(
 }
 
 /// <param name="AcceptsLoss">Whether an entry is imported although a part of it is lost.</param>
-internal sealed record ImportOptions(bool IsDryRun, bool IfAbsent, bool AcceptsLoss, bool Json)
+internal sealed record ImportOptions(BulkFormat Format, bool IsDryRun, bool IfAbsent, bool AcceptsLoss, bool Json)
 {
     public const string AcceptLoss = "--accept-loss";
 

@@ -6,7 +6,7 @@ using OrleansKv.Cli.Store;
 namespace OrleansKv.Cli.Bulk;
 
 /// <summary>The entries of a .properties file, as Java's Properties.load reads them.</summary>
-internal sealed partial class PropertiesEntries(Stream stream, TextDecoder decoder) : IEntryReader
+internal sealed partial class PropertiesEntries(Stream stream) : IEntryReader
 {
     private const string Escapes = "tnrfu\\:=#! \"'";
 
@@ -35,12 +35,12 @@ internal sealed partial class PropertiesEntries(Stream stream, TextDecoder decod
         if (whole.Append(line).Length > MaxLength)
             return entry with
             {
-                Key = TextDecoder.Show(Name().Match(whole.ToString(0, Limits.KeyBytes)).Groups["key"].Value),
+                Key = ByteText.Show(Name().Match(whole.ToString(0, Limits.KeyBytes)).Groups["key"].Value),
                 Problem = Content.TooLong().Message,
             };
         try
         {
-            var text = decoder.Decode(whole.ToString(), entry.Line);
+            var text = ByteText.Decode(whole.ToString());
             var name = Name().Match(text);
             entry = entry with { Key = Unescape(name.Groups["key"].Value) };
             var value = text[name.Length..];

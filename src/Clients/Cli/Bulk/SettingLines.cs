@@ -2,9 +2,7 @@ using System.Text;
 
 namespace OrleansKv.Cli.Bulk;
 
-/// <summary>
-/// Reads the lines of a settings file as one character per byte, which <see cref="TextDecoder"/> decodes later.
-/// </summary>
+/// <summary>Reads the lines of a settings file as <see cref="ByteText"/>.</summary>
 internal sealed class SettingLines(Stream stream)
 {
     private readonly ByteLines _lines = new(stream);
@@ -19,7 +17,7 @@ internal sealed class SettingLines(Stream stream)
     public async ValueTask<string?> BeginAsync(CancellationToken cancellation)
     {
         (_entryLine, _entryBytes) = (Number + 1, 0);
-        return await ContinueAsync(cancellation) is { } line ? TextDecoder.WithoutMark(line) : null;
+        return await ContinueAsync(cancellation) is { } line ? ByteText.WithoutMark(line) : null;
     }
 
     /// <returns>Another line of the same entry; null at the end.</returns>

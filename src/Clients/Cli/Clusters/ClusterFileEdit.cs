@@ -53,7 +53,7 @@ internal static class ClusterFileEdit
     {
         var path = File.ResolveLinkTarget(home.ConfigurationPath, returnFinalTarget: true)?.FullName
             ?? home.ConfigurationPath;
-        var content = Encoding.UTF8.GetBytes(File.ReadAllText(path));
+        var content = Encoding.UTF8.GetBytes(UnicodeText.ReadFile(path));
         var reader = new Utf8JsonReader(
             content, new JsonReaderOptions { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true });
         while (reader.Read())

@@ -41,11 +41,11 @@ internal sealed record ContextFile(string? Current, SortedDictionary<string, Con
         if (!File.Exists(path)) return new(null, new(StringComparer.Ordinal));
         try
         {
-            var file = JsonSerializer.Deserialize(File.ReadAllBytes(path), ContextJson.Default.ContextFile);
+            var file = JsonSerializer.Deserialize(UnicodeText.ReadFile(path), ContextJson.Default.ContextFile);
             if (file?.Contexts?.Values.All(context => context?.Servers is { Count: > 0 }) == true) return file;
             throw CliException.Usage($"{path} is not valid: each of its \"contexts\" needs \"servers\".");
         }
-        catch (JsonException e)
+        catch (Exception e) when (e is JsonException or FormatException)
         {
             throw CliException.Usage($"{path} is not valid: {JsonErrors.ReasonAndPlace(e, File.ReadAllText(path))}.");
         }

@@ -93,7 +93,7 @@ internal static class BackupCommands
                 return await Backups.Restore.AbandonAsync(terminal, cluster.Client, cluster.Servers, cancellation);
             }
             if (path is null) throw CliException.Usage("Name the backup file to restore.");
-            using var reader = await BackupInput.OpenAsync(terminal, path, "restore", cancellation);
+            using var reader = await BackupInput.OpenAsync(terminal, path, cancellation);
             var contents = BackupContents.Verify(reader, saved, part, terminal.Time.GetUtcNow(), cancellation);
             var chosen = new RestoreOptions(contents, saved, IsJson(parsed));
             if (part is not null)

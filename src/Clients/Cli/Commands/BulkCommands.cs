@@ -19,6 +19,11 @@ internal static class BulkCommands
         {
             Description = "JSON lines, CSV, .env, .properties, or JSON from etcd or Consul; - is standard input.",
         };
+        var format = new Option<BulkFormat?>(BulkFormats.Option)
+        {
+            Description = "The format. By default the file's extension decides, and anything else is JSON.",
+            HelpName = "json|csv|env|properties",
+        };
         var dryRun = new Option<bool>("--dry-run")
         {
             Description = "Show how the file is parsed, without storing anything.",
@@ -30,7 +35,7 @@ internal static class BulkCommands
         };
         var options = new ClientOptions(RetryPolicy.Patient(null).Deadline);
         const string does = "Import keys from a file; an interrupted import resumes where it stopped.";
-        var command = new Command("import", does) { file, dryRun, ifAbsent, acceptLoss };
+        var command = new Command("import", does) { file, format, dryRun, ifAbsent, acceptLoss };
         options.AddTo(command);
         command.Options.Add(ClientOptions.NewApplication());
         command.SetAction(async (parsed, cancellation) =>
@@ -43,8 +48,8 @@ internal static class BulkCommands
                 pipe is null ? terminal : terminal with { OpenIn = () => pipe }, connection.Client, connection.Servers,
                 pipe is null ? name : null,
                 new(
-                    parsed.GetValue(dryRun), parsed.GetValue(ifAbsent), parsed.GetValue(acceptLoss),
-                    ClientOptions.IsJson(parsed)))
+                    parsed.GetValue(format) ?? BulkFormats.Of(name), parsed.GetValue(dryRun), parsed.GetValue(ifAbsent),
+                    parsed.GetValue(acceptLoss), ClientOptions.IsJson(parsed)))
                 .RunAsync(cancellation);
         });
         return command;

@@ -24,7 +24,7 @@ internal sealed class UpCommand(Terminal terminal, Home home, UpOptions options)
     public async Task<int> RunAsync(CancellationToken cancellation)
     {
         using var backup = options.Restore is { } path
-            ? await BackupInput.OpenAsync(terminal, path, "up --restore", cancellation)
+            ? await BackupInput.OpenAsync(terminal, path, cancellation)
             : null;
         var file = home.MakeCluster(options.BasePort, options.Membership, ThisMachine.IsFree, options.Nodes);
         if (options is { Json: false, Nodes: { } count } && StatusVoters.EvenWarning(count) is { } warning)

@@ -5,7 +5,7 @@ internal readonly record struct ByteLine(ReadOnlyMemory<byte> Bytes, bool IsCut)
 
 /// <summary>
 /// The lines of a stream as bytes, so that a line that is not UTF-8 does not affect others. A line ends with \n or
-/// \r\n; a byte order mark before the first line is skipped.
+/// \r\n.
 /// </summary>
 internal sealed class ByteLines(Stream stream, int maxBytes = ByteLines.MaxBytes)
 {
@@ -13,8 +13,6 @@ internal sealed class ByteLines(Stream stream, int maxBytes = ByteLines.MaxBytes
     /// The longest line that is kept, in bytes: over twice the longest value with every character escaped like \u0041.
     /// </summary>
     public const int MaxBytes = 16 * 1024 * 1024;
-
-    private static ReadOnlySpan<byte> Mark => [0xEF, 0xBB, 0xBF];
 
     private byte[] _buffer = new byte[64 * 1024];
     private int _begin;
@@ -54,7 +52,7 @@ internal sealed class ByteLines(Stream stream, int maxBytes = ByteLines.MaxBytes
         var line = _buffer.AsMemory(_begin, length);
         _begin += length + lineEnd;
         if (line.Span.EndsWith("\r"u8)) line = line[..^1];
-        if (Number++ == 0 && line.Span.StartsWith(Mark)) line = line[Mark.Length..];
+        Number++;
         return new(line, isCut || line.Length > maxBytes);
     }
 

@@ -84,14 +84,14 @@ internal sealed record Content(ReadOnlyMemory<byte> Bytes, string Type)
 
     private ReadOnlyMemory<byte> AsJson(string type)
     {
-        var bytes = IsFile && SavedText.Decode(Bytes.Span, type) is { } text ? Encoding.UTF8.GetBytes(text) : Bytes;
-        // The parser accepts any bytes inside a string.
-        if (!Utf8.IsValid(bytes.Span)) throw CliException.Usage($"The {Noun} is not JSON: it is not UTF-8.");
+        var bytes = Bytes;
         try
         {
-            return ParseJson(bytes);
+            if (IsFile) bytes = Encoding.UTF8.GetBytes(SavedText.Decode(bytes.Span, type));
+            // The parser accepts any bytes inside a string.
+            return Utf8.IsValid(bytes.Span) ? ParseJson(bytes) : throw new FormatException("it is not UTF-8");
         }
-        catch (Exception e) when (e is JsonException or InvalidOperationException)
+        catch (Exception e) when (e is JsonException or InvalidOperationException or FormatException)
         {
             throw CliException.Usage(
                 $"The {Noun} is not JSON: {JsonErrors.ReasonAndPlace(e, Encoding.UTF8.GetString(bytes.Span))}.");

@@ -11,10 +11,11 @@ internal static partial class IntegerHint
     public static string? Of(ReadOnlySpan<byte> stored)
     {
         if (stored.IsEmpty) return "The value is empty: store 0, or delete the key.";
-        if (SavedText.Decode(stored, Value.PlainText) is not { } text) return null;
+        if (UnicodeText.WideEncodingOf(stored) is not null || stored.Contains((byte)0))
+            return "The value is binary, or has an encoding other than UTF-8.";
+        var text = Encoding.UTF8.GetString(stored).TrimStart('\uFEFF');
         var flaws = new List<string>();
         if (stored.StartsWith("\uFEFF"u8)) flaws.Add("a byte order mark");
-        else if (Encoding.UTF8.GetByteCount(text) != stored.Length) flaws.Add("an encoding other than UTF-8");
         Remove(text.TrimEnd('\r', '\n'), "a trailing newline");
         Remove(text.Trim(), "white space around it");
         if (text is ['"', .., '"'] or ['\'', .., '\'']) Remove(text[1..^1].Trim(), "quotes");

@@ -15,11 +15,18 @@ internal sealed class KeySettings
     public KeySettings(string section, Value value)
     {
         (Value, Depth) = (value, section.Length == 0 ? 0 : section.Count(':') + 1);
-        var text = SavedText.Decode(value.Bytes.Span, value.ContentType);
-        if (text is null && (text = SavedText.Guess(value.Bytes.Span)) is not null)
-            Warnings.Add("it is not UTF-8, and was read as Windows-1252 (Latin-1); save it as UTF-8");
-        if (text is null) Error = "it is not text in UTF-8, UTF-16 or the charset of its media type";
-        else if (section.Length == 0) ReadRoot(text);
+        string text;
+        try
+        {
+            text = SavedText.Decode(value.Bytes.Span, value.ContentType);
+        }
+        catch (FormatException e)
+        {
+            Error = e.Message;
+            IsBrokenFile = section.Length == 0;
+            return;
+        }
+        if (section.Length == 0) ReadRoot(text);
         else Read(section, text);
     }
 
@@ -36,7 +43,7 @@ internal sealed class KeySettings
     public string? Error { get; private set; }
 
     /// <summary>
-    /// Whether the value is the root settings document and is malformed JSON, which AddJsonFile rejects too.
+    /// Whether the value is the root settings document, and is malformed JSON or not text. That fails the start.
     /// </summary>
     public bool IsBrokenFile { get; private set; }
 
