@@ -32,7 +32,7 @@ internal static class UnicodeText
     public static string ReadFile(string path) => Decode(File.ReadAllBytes(path));
 
     /// <returns>The text, without its byte order mark.</returns>
-    /// <exception cref="FormatException">It is invalid. The message is a phrase with the line and the remedy.</exception>
+    /// <exception cref="FormatException">It is invalid. The message is a phrase with the line and a remedy.</exception>
     public static string Decode(ReadOnlySpan<byte> bytes)
     {
         var utf8 = WideEncodingOf(bytes) is { } wide ? Encoding.UTF8.GetBytes(wide.GetString(bytes)) : bytes;
@@ -72,7 +72,7 @@ internal static class UnicodeText
     {
         if (utf8.Contains((byte)0))
             return "has zero bytes. If the file is UTF-16 without a byte order mark, convert it with "
-                + "'iconv -f utf-16le -t utf-8' (or utf-16be)";
+                + "'iconv -f utf-16le -t utf-8' (or utf-16be); if they are padding, remove them with tr -d '\\000'";
         if (!Utf8.IsValid(utf8))
             return "is not UTF-8. Spreadsheets and Windows editors often save Windows-1252: save the file as UTF-8 "
                 + "(in Excel, as 'CSV UTF-8'), or convert it with 'iconv -f windows-1252 -t utf-8'";

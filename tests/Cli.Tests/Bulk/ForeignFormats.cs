@@ -138,11 +138,20 @@ public class ForeignFormats
         Assert.Equal("a = 1\n", $"{terminal.Out}");
     }
 
+    [Fact]
+    public async Task An_unknown_format_is_refused_with_the_known_ones()
+    {
+        var terminal = new FakeTerminal { Input = "a=1" };
+        Assert.Equal(1, await terminal.RunAsync("import", "-", "--format", "xml", "--dry-run"));
+        Assert.Matches("(?s)'xml'.*csv.*properties", $"{terminal.Error}");
+    }
+
     [Theory]
     [InlineData("json", "key,value\na,1\n", "The input is not JSON. For another format, pass --format")]
     [InlineData("json", "host: db\nport: 5432\n", "docs/cli.md#other-files")]
     [InlineData("json", "[server]\nport=1\nhost=a\n", "The input is not JSON")]
     [InlineData("json", "PK\u0003\u0004\u0014\0[Content_Types].xml\n{", "save a spreadsheet as CSV")]
+    [InlineData("csv", "key,value\na,1\0\n", "if they are padding, remove them")]
     [InlineData("csv", "name,setting\na,1\n", "no header with the columns key and value")]
     [InlineData("env", "a\0=\01\0\n\0", "Line 1 has zero bytes. If the file is UTF-16 without a byte order mark")]
     [InlineData("properties", "\0a\0=\01\0\n", "'iconv -f utf-16le -t utf-8' (or utf-16be)")]

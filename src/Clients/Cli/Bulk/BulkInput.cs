@@ -14,7 +14,7 @@ internal sealed partial class BulkInput(Stream text, IEntryReader entries) : IAs
     /// <summary>The most bytes that are read ahead to find the first entry or the header.</summary>
     private const int HeadBytes = 64 * 1024;
 
-    /// <summary>A zero among this many first bytes condemns the whole file; a later one only its entry.</summary>
+    /// <summary>A file with a zero in this many first bytes is not text. A later zero fails only its entry.</summary>
     private const int BinaryBytes = 1024;
 
     // Without strict validation, a truncated gzip file would look complete.
@@ -30,7 +30,7 @@ internal sealed partial class BulkInput(Stream text, IEntryReader entries) : IAs
     {
         var pipe = await UnicodeText.AsUtf8Async(await UnpackAsync(stream, cancellation), cancellation);
         var text = pipe.AsStream();
-        var read = await pipe.ReadAtLeastAsync(4, cancellation);
+        var read = await pipe.ReadAtLeastAsync(4, cancellation); // enough for the first zero of unmarked UTF-16
         while (true)
         {
             var head = Encoding.Latin1.GetString(read.Buffer);

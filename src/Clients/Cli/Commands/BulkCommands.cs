@@ -19,11 +19,10 @@ internal static class BulkCommands
         {
             Description = "JSON lines, CSV, .env, .properties, or JSON from etcd or Consul; - is standard input.",
         };
-        var format = new Option<BulkFormat?>(BulkFormats.Option)
+        var format = new Option<string>(BulkFormats.Option)
         {
             Description = "The format. By default the file's extension decides, and anything else is JSON.",
-            HelpName = "json|csv|env|properties",
-        };
+        }.AcceptOnlyFromAmong("json", "csv", "env", "properties");
         var dryRun = new Option<bool>("--dry-run")
         {
             Description = "Show how the file is parsed, without storing anything.",
@@ -42,14 +41,17 @@ internal static class BulkCommands
         {
             using var connection = options.Connect(parsed, terminal, RetryPolicy.Patient);
             var name = parsed.GetRequiredValue(file);
+            var chosen = parsed.GetValue(format) is { } given
+                ? Enum.Parse<BulkFormat>(given, ignoreCase: true)
+                : BulkFormats.Of(name);
             // A pipe, such as <(command), can be read once, like standard input.
             var pipe = Devices.OpenInput(terminal, name);
             return await new Import(
                 pipe is null ? terminal : terminal with { OpenIn = () => pipe }, connection.Client, connection.Servers,
                 pipe is null ? name : null,
                 new(
-                    parsed.GetValue(format) ?? BulkFormats.Of(name), parsed.GetValue(dryRun), parsed.GetValue(ifAbsent),
-                    parsed.GetValue(acceptLoss), ClientOptions.IsJson(parsed)))
+                    chosen, parsed.GetValue(dryRun), parsed.GetValue(ifAbsent), parsed.GetValue(acceptLoss),
+                    ClientOptions.IsJson(parsed)))
                 .RunAsync(cancellation);
         });
         return command;
