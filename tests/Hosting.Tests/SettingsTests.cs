@@ -115,6 +115,8 @@ public sealed class SettingsTests : IDisposable
         Refused("names a file that cannot be read: ", (secret.Item1, _folder["missing"]));
         Refused("are the same option", secret, ("ORLEANSKV_MEMBERSHIP__CONNECTIONSTRING", "Host=db"));
         Refused("ORLEANSKV_CONFIG_FILE is unknown: the closest is ORLEANSKV_CONFIG", ("ORLEANSKV_CONFIG_FILE", "x"));
+        System.IO.File.WriteAllBytes(_folder["secret"], [.. "Password=p"u8, 0xE4]);
+        Refused("line 1 is not UTF-8", secret);
     }
 
     [Fact]

@@ -98,6 +98,7 @@ public sealed class SettingsTests : IAsyncLifetime
             ("FEFF007000E4", Value.Binary, "pä", null),
             ("70006100", Value.PlainText, null, "Error"),
             ("007000E4", "text/plain; charset=utf-16", "pä", null),
+            ("7000E400", "text/plain; charset=utf-16", "pä", null),
             ("1F044F04", "text/plain; charset=UTF-16LE", "Пя", null),
             ("70E4", "text/plain; charset=\"ISO-8859-1\"", "pä", null),
             ("70C3A4", "text/plain; charset=ISO-8859-1", "pä", null),

@@ -21,7 +21,7 @@ internal static class SavedText
     {
         try
         {
-            if (UnicodeText.WideEncodingOf(bytes) is null && Declared(mediaType) is { } charset
+            if (UnicodeText.WideEncodingOf(bytes) is null && Declared(mediaType, bytes) is { } charset
                 && (charset is UnicodeEncoding or UTF32Encoding || !Utf8.IsValid(bytes)))
                 return charset.GetString(bytes);
         }
@@ -32,10 +32,13 @@ internal static class SavedText
         return UnicodeText.Decode(bytes);
     }
 
-    private static Encoding? Declared(string mediaType)
+    private static Encoding? Declared(string mediaType, ReadOnlySpan<byte> bytes)
     {
         if (mediaType == Value.PlainText || !MediaTypeHeaderValue.TryParse(mediaType, out var type)
             || type.CharSet?.Trim('"') is not { } name) return null;
+        // This name leaves the byte order open: .NET sends little-endian text under it, and RFC 2781 says big-endian.
+        if (name.Equals("utf-16", StringComparison.OrdinalIgnoreCase) && bytes is [0, not 0, 0, not 0, ..])
+            name = "utf-16BE";
         var (writing, reading) = (EncoderFallback.ExceptionFallback, DecoderFallback.ExceptionFallback);
         return CodePagesEncodingProvider.Instance.GetEncoding(name, writing, reading)
             ?? Encoding.GetEncoding(name, writing, reading);
