@@ -47,7 +47,7 @@ internal static class Knobs
         },
 
         // Retries. A paused node delays a request by more than a tiny slack or window allows for.
-        WithoutPauses(typeof(RetryLogCopy), "AgeSlack", 10 * ShellPlan.ClockSkew) with { Gate = "sentAfter > 0" },
+        WithoutPauses(typeof(RetryDates), "AgeSlack", 10 * ShellPlan.ClockSkew) with { Gate = "sentAfter > 0" },
         WithoutPauses(typeof(RetryNote), "Window", 5000),
         new(typeof(DroppedIds), "Recent", (_, _) => 500),
         Size(typeof(DroppedIds), "BlockBytes", 1000, 2000),
@@ -107,7 +107,7 @@ internal static class Knobs
         // Other upkeep
         new(typeof(SlotCleaner), "Pause", (_, _) => 100)
         {
-            Gate = "looks > (slot.Node == cluster.Self ? 1 : ForeignLooks)",
+            Gate = "looks > (slot.Node == self ? 1 : ForeignLooks)",
         },
         Size(typeof(ReplicaComparison), "MaxOpen", 1, 3),
         Size(typeof(ReplicaComparison), "MaxDifferent", 1, 3),
