@@ -43,8 +43,6 @@ fi
 for project in AspNetCore DistributedLock Aspire.Hosting; do
   dotnet pack "$root/src/Extensions/$project" "${pack[@]}"
 done
-# Names of the first release, which now only depend on OrleansKv.Client.
-for project in Client.Http Client.Abstractions; do dotnet pack "$root/src/Clients/$project" "${pack[@]}"; done
 
 # A folder of its own for what is built here: the programs in bin/ are for this machine.
 work=$root/obj/tool

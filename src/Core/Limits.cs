@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace OrleansKv;
 
 /// <summary>The store's limits on sizes, counts and times, each with its reason.</summary>
@@ -41,8 +39,7 @@ public static class Limits
     public const int BatchChanges = AppliedChanges;
 
     /// <summary>
-    /// The most keys in a small transaction. Each key takes one Paxos accept to lock and one to release. Nodes of
-    /// 0.4 accept no larger transactions.
+    /// The most keys in a small transaction. Each key takes one Paxos accept to lock and one to release.
     /// </summary>
     internal const int SmallTransactionKeys = 128;
 
@@ -182,18 +179,4 @@ public static class Limits
     /// only within the round trip of a ping, and their reading may be a second or two old.
     /// </summary>
     internal const long ClockLeadMilliseconds = 5000;
-
-    /// <summary>
-    /// Kept for compatibility. The limit on the keys of a transaction is <see cref="LargeTransactionKeys"/>.
-    /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public const int TransactionKeys = 128;
-
-    /// <summary>Kept for compatibility. Active keys are limited by their memory, not by this number.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public const int ActiveKeys = 4096;
-
-    /// <summary>Kept for compatibility. The limit on open watches is the node's option maxWatchers.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public const int Watchers = 1000;
 }

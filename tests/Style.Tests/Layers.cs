@@ -16,8 +16,6 @@ public partial class Layers
         ["Api"] = ["Engine"],
         ["Redis"] = ["Engine"],
         ["Client"] = ["Core"],
-        ["Client.Http"] = ["Client"],
-        ["Client.Abstractions"] = ["Client"],
         ["Cli"] = ["Core", "Common", "Client"],
         ["Grains.Abstractions"] = ["Core"],
         ["Client.Orleans"] = ["Core", "Client", "Grains.Abstractions"],

@@ -1,6 +1,4 @@
-using System.ComponentModel;
 using System.Runtime.CompilerServices;
-using System.Runtime.InteropServices;
 
 namespace OrleansKv.Grains;
 
@@ -35,16 +33,6 @@ public static class StoreWatch
     public static IAsyncEnumerable<KeyEvent> WatchAsync(
         this IStoreGrain store, string prefix, CancellationToken cancellationToken) =>
         store.WatchAsync(prefix, token: null, cancellationToken: cancellationToken);
-
-    /// <summary>
-    /// Watches the keys with a prefix. Kept for code that uses the first release's argument name, <c>cancellation</c>.
-    /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public static IAsyncEnumerable<KeyEvent> WatchAsync(
-        this IStoreGrain store, [Optional, DefaultParameterValue("")] string prefix, [Optional] string? token,
-        [Optional] bool snapshot, [Optional, DefaultParameterValue(true)] bool withValues,
-        in CancellationToken cancellation) =>
-        store.WatchAsync(prefix, token, snapshot, withValues, cancellationToken: cancellation);
 
     /// <summary>
     /// Polls the store until canceled. For each poll, yields one item with its failure (null on success), and then one

@@ -35,23 +35,6 @@ public sealed class PackageTests(InstalledTool tool) : IClassFixture<InstalledTo
         record Cart(string Owner, string[] Items);
         """;
 
-    private const string FirstProgram = """
-        using OrleansKv.Client;
-        using OrleansKv.Client.Http;
-        using OrleansKv.Consensus;
-
-        using var store = new HttpKeyValueClient(new OrleansKvHttpOptions { Nodes = { args[0] } });
-        try
-        {
-            await store.SetAsync("k", 1, new WriteOptions { Condition = Condition.Absent }, cancellation: default);
-            (await store.TryDeleteAsync("k", cancellation: default)).OrThrow("k");
-        }
-        catch (ConditionFailedException)
-        {
-            Console.WriteLine((await store.GetStatusAsync()).Mode);
-        }
-        """;
-
     // What the packages depend on was restored for this build.
     private const string Sources = """
         <configuration>
@@ -113,20 +96,6 @@ public sealed class PackageTests(InstalledTool tool) : IClassFixture<InstalledTo
         Assert.Equal("ada hello", await tool.OkAsync("dotnet", folder, "out/consumer.dll", address));
     }
 
-    [LongFact]
-    public async Task A_program_of_the_first_release_is_built_from_the_packages_that_it_names()
-    {
-        await tool.OkAsync(
-            Path.Combine(Repository.Root, "pack.sh"), Repository.Root, "--built", tool.Packages, InstalledTool.Version);
-        var folder = Directory.CreateDirectory(Path.Combine(tool.UserHome, "first")).FullName;
-        var references = Project.Replace(
-            "OrleansKv.Client\"",
-            "OrleansKv.Client.Http\" Version=\"VERSION\" /><PackageReference Include=\"OrleansKv.Client.Abstractions\"",
-            StringComparison.Ordinal);
-        WriteProgram(folder, references, FirstProgram);
-        await tool.OkAsync("dotnet", folder, "build", "-c", "Release", "-o", "out", "-v", "quiet", "-warnaserror");
-    }
-
     private static void CheckContent(string package)
     {
         using var zip = ZipFile.OpenRead(package);
@@ -134,7 +103,6 @@ public sealed class PackageTests(InstalledTool tool) : IClassFixture<InstalledTo
         var name = Path.GetFileName(package).Replace($".{InstalledTool.Version}.nupkg", "", StringComparison.Ordinal);
         foreach (var file in new[] { "README.md", "icon.png", "LICENSE" }) Assert.Contains(file, files);
         if (name.StartsWith("OrleansKv.Tool", StringComparison.Ordinal)) return;
-        if (name is "OrleansKv.Client.Http" or "OrleansKv.Client.Abstractions") return; // they have no code
         Assert.Contains($"lib/net11.0/{name}.xml", files);
         Assert.True(File.Exists(Path.ChangeExtension(package, "snupkg")), $"{name} has no symbols.");
     }
@@ -148,11 +116,11 @@ public sealed class PackageTests(InstalledTool tool) : IClassFixture<InstalledTo
             .Replace("RESTORED", restored, StringComparison.Ordinal));
     }
 
-    private void WriteProgram(string folder, string project = Project, string program = Program)
+    private void WriteProgram(string folder)
     {
         void Write(string name, string text) => File.WriteAllText(Path.Combine(folder, name), text);
-        Write("consumer.csproj", project.Replace("VERSION", InstalledTool.Version, StringComparison.Ordinal));
-        Write("Program.cs", program);
+        Write("consumer.csproj", Project.Replace("VERSION", InstalledTool.Version, StringComparison.Ordinal));
+        Write("Program.cs", Program);
         WriteSources(folder, tool.Packages);
     }
 }
