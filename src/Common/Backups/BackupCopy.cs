@@ -32,9 +32,6 @@ public sealed class BackupCopy(IBackupSource source, BackupWriter writer, string
 
     private readonly DateTimeOffset _started = time.GetUtcNow();
     private BackupTotals _totals;
-    private bool _hasApplications;
-    private bool _hasHistories;
-    private bool _hasDataIds;
 
     /// <summary>The number of keys copied so far. Any thread may read it.</summary>
     public long Keys => _totals.Keys;
@@ -78,10 +75,7 @@ public sealed class BackupCopy(IBackupSource source, BackupWriter writer, string
     {
         await BeginAsync(await ReadSettingsAsync(clusterId, cancellation), cancellation);
         await foreach (var page in pages.WithCancellation(cancellation))
-        {
-            _hasApplications |= page.Any(entry => entry.Key.IsOfApplication);
             await WriteAsync(BackupRecords.Of(page), cancellation);
-        }
         return await EndAsync(clusterId, isSnapshot: false, cancellation);
     }
 
@@ -106,9 +100,7 @@ public sealed class BackupCopy(IBackupSource source, BackupWriter writer, string
 
     private async Task BeginAsync(PolicyTable settings, CancellationToken cancellation)
     {
-        _hasHistories = settings.Policies.Count > 0;
-        _hasDataIds = settings.Restores.DataIds.Count > 0;
-        if (!_hasHistories && !_hasDataIds) return;
+        if (settings.Policies.Count == 0 && settings.Restores.DataIds.Count == 0) return;
         var record = new ArrayBufferWriter<byte>();
         BackupCodec.Write(record, new BackupItem.Policies(settings));
         await writer.WriteAsync(record.WrittenMemory, cancellation);
@@ -125,7 +117,7 @@ public sealed class BackupCopy(IBackupSource source, BackupWriter writer, string
         RaiseFloor(floor ?? 0);
         return new(clusterId, _started, time.GetUtcNow(), _totals, default)
         {
-            Version = BackupHeader.VersionFor(isSnapshot, _hasApplications, _hasHistories, _hasDataIds),
+            Version = isSnapshot ? BackupHeader.PointInTime : BackupHeader.KeyByKey,
         };
     }
 
@@ -154,7 +146,6 @@ public sealed class BackupCopy(IBackupSource source, BackupWriter writer, string
     private async Task WriteAsync(BackupRecords records, CancellationToken cancellation)
     {
         _totals += records.Totals;
-        _hasHistories |= records.HasHistories;
         foreach (var piece in records.Pieces) await writer.WriteAsync(piece, cancellation);
     }
 

@@ -13,27 +13,16 @@ public sealed record BackupHeader(
 {
     public const int Bytes = 96;
 
-    /// <summary>
-    /// The format version of a backup with application keys. Releases that do not support applications must refuse it.
-    /// </summary>
-    public const int WithApplications = 2;
+    /// <summary>The format version of a key-by-key backup.</summary>
+    public const int KeyByKey = 6;
 
-    /// <summary>The format version of a point-in-time backup, which may have application keys.</summary>
-    public const int OfOneInstant = 3;
+    /// <summary>The format version of a point-in-time backup.</summary>
+    public const int PointInTime = 7;
 
-    /// <summary>The format version of a key-by-key backup that has histories or history policies.</summary>
-    public const int WithHistories = 4;
+    /// <summary>The first format version that can hold histories and their policies.</summary>
+    private const int FirstWithHistories = 4;
 
-    /// <summary>The format version of a point-in-time backup that has histories or history policies.</summary>
-    public const int OfOneInstantWithHistories = 5;
-
-    /// <summary>The format version of a key-by-key backup that lists its data ids, and may have histories.</summary>
-    public const int WithDataIds = 6;
-
-    /// <summary>The format version of a point-in-time backup that lists its data ids, and may have histories.</summary>
-    public const int OfOneInstantWithDataIds = 7;
-
-    private const int Latest = OfOneInstantWithDataIds;
+    private const int Latest = PointInTime;
     private const int Checksum = Bytes - sizeof(uint);
 
     /// <summary>
@@ -41,20 +30,12 @@ public sealed record BackupHeader(
     /// </summary>
     public static ReadOnlySpan<byte> Magic => "OKVBAK\r\n"u8;
 
-    public int Version { get; init; } = 1;
+    public int Version { get; init; } = KeyByKey;
 
-    public bool IsSnapshot => Version is OfOneInstant or OfOneInstantWithHistories or OfOneInstantWithDataIds;
+    /// <summary>Whether this is a point-in-time backup. Earlier releases wrote those in the formats 3 and 5.</summary>
+    public bool IsSnapshot => Version is 3 or 5 or PointInTime;
 
-    public bool HasHistories => Version >= WithHistories;
-
-    /// <summary>The oldest format that can hold a backup, so that older releases can read it if possible.</summary>
-    public static int VersionFor(bool isSnapshot, bool hasApplications, bool hasHistories, bool hasDataIds)
-    {
-        if (hasDataIds) return isSnapshot ? OfOneInstantWithDataIds : WithDataIds;
-        if (hasHistories) return isSnapshot ? OfOneInstantWithHistories : WithHistories;
-        if (isSnapshot) return OfOneInstant;
-        return hasApplications ? WithApplications : 1;
-    }
+    public bool MayHaveHistories => Version >= FirstWithHistories;
 
     /// <summary>
     /// The revision floor of a restore at the given time: an upper bound for every revision and sequence position that

@@ -98,7 +98,7 @@ public sealed class BackupReader : IDisposable
     /// <inheritdoc cref="Entries" path="/exception"/>
     public PolicyTable Policies()
     {
-        if (!Header.HasHistories) return PolicyTable.Empty;
+        if (!Header.MayHaveHistories) return PolicyTable.Empty;
         using var body = OpenBody();
         var first = Next(body, new byte[BackupCodec.HeadBytes + BackupCodec.LongestRecord], isFirst: true);
         return (first as BackupItem.Policies)?.Table ?? PolicyTable.Empty;

@@ -43,14 +43,11 @@ internal static class FolderRecovery
         var id = store.Found?.Configuration?.ClusterId ?? default;
         var settings = store.Policies();
         settings = settings.WithRestores(settings.Restores.ForBackup(id, application: null));
-        var (hasHistories, hasDataIds) = (settings.Policies.Count > 0, !settings.Restores.IsEmpty);
-        var hasApplications = false;
         var part = new ArrayBufferWriter<byte>();
-        if (hasHistories || hasDataIds) BackupCodec.Write(part, new BackupItem.Policies(settings));
+        if (settings.Policies.Count > 0 || !settings.Restores.IsEmpty)
+            BackupCodec.Write(part, new BackupItem.Policies(settings));
         foreach (var (key, entry) in store.Entries())
         {
-            hasHistories |= entry.History is not null;
-            hasApplications |= key.IsOfApplication;
             BackupCodec.Write(part, entry.ToBackup(key)!);
             if (!entry.IsTombstone) report = report with { Keys = report.Keys + 1 };
             if (part.WrittenCount < PartBytes) continue;
@@ -62,11 +59,10 @@ internal static class FolderRecovery
         }
         await writer.WriteAsync(part.WrittenMemory, stop);
         var totals = new BackupTotals(report.Keys, store.HighestRevision);
-        var version = BackupHeader.VersionFor(isSnapshot: false, hasApplications, hasHistories, hasDataIds);
         var header = new BackupHeader(id, started, TimeProvider.System.GetUtcNow(), totals, default);
         Print(report with
         {
-            Bytes = writer.Complete(header with { Version = version }, replace: false),
+            Bytes = writer.Complete(header, replace: false),
             Unreadable = store.Unreadable,
             UnreadableKeys = store.UnreadableKeys,
             Locks = store.Locks,

@@ -110,7 +110,7 @@ public class BackupTests
         var shown = JsonElement.Parse(content);
         Assert.Equal((1, 3, 0), (Number(shown, "keys"), Number(shown, "highestRevision"), Number(shown, "expired")));
         Assert.Equal(cluster.ClusterId, shown.GetProperty("clusterId").GetString());
-        Assert.Equal(BackupHeader.OfOneInstant, Number(shown, "format"));
+        Assert.Equal(BackupHeader.PointInTime, Number(shown, "format"));
         Assert.True(backup.GetProperty("snapshot").GetBoolean() && shown.GetProperty("snapshot").GetBoolean());
     }
 

@@ -86,13 +86,13 @@ public sealed class HistoryTests : IAsyncLifetime
     public async Task A_backup_has_the_policies_and_histories_and_so_do_its_restores()
     {
         await PutAsync(Admin, "plain", "old", "new");
-        Assert.Equal(BackupHeader.OfOneInstant, (await BackupAsync()).Version);
+        Assert.Equal(BackupHeader.PointInTime, (await BackupAsync()).Version);
         await KeepAsync(Admin, "h/");
         await PutAsync(Admin, "h/deleted", "a", null);
         await PutAsync(Admin, "h/living", "a", "b", "c");
         var before = await HistoriesAsync();
         var header = await BackupAsync();
-        Assert.Equal((BackupHeader.OfOneInstantWithHistories, 2), (header.Version, header.Totals.Keys));
+        Assert.Equal((BackupHeader.PointInTime, 2), (header.Version, header.Totals.Keys));
         var forOlder = (await _engine.ReadSnapshotAsync(Admin, "h/", null, 9, withHistories: false, default)).Value;
         Assert.True(Assert.Single(forOlder.Records.Decode()).History.IsEmpty);
 

@@ -84,8 +84,7 @@ public sealed class SnapshotHostTests
             using var writer = new Backups.BackupWriter(folder["backup"]);
             var header = await engine.BackupAsync(
                 Admin with { Application = application }, writer, Guid.Empty, replace: true, default);
-            var version = application is null ? BackupHeader.OfOneInstant : BackupHeader.OfOneInstantWithDataIds;
-            Assert.Equal((version, keys), (header.Version, (int)header.Totals.Keys));
+            Assert.Equal((BackupHeader.PointInTime, keys), (header.Version, (int)header.Totals.Keys));
             Assert.True(header.Totals.HighestRevision >= deleted.Revision);
         }
     }

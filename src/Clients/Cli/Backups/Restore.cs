@@ -218,7 +218,7 @@ internal sealed class Restore(
 
     private async Task CopyAsync(UnfinishedRestore restore, CancellationToken cancellation)
     {
-        if (reader.Header.HasHistories) await RestorePoliciesAsync(restore.LeftOut, cancellation);
+        await RestorePoliciesAsync(restore.LeftOut, cancellation);
         await using var bar = new BulkProgress(terminal, "restore", reader.Header.Totals.Keys);
         if (terminal.ErrorIsTerminal) bar.Every(null, () => (_done.Entries, _done.Entries));
         await SendAllAsync(restore.LeftOut, cancellation);
@@ -229,10 +229,10 @@ internal sealed class Restore(
     /// </summary>
     private async Task RestorePoliciesAsync(IReadOnlyList<string> leftOut, CancellationToken cancellation)
     {
-        var calls = new HistoryCalls(client, servers);
-        var existing = await calls.PoliciesAsync(cancellation) ?? throw CliException.Usage(
-            $"Nothing was restored, because the backup has histories. {HistoryJson.Unsupported}");
         var table = reader.Policies();
+        if (table.Policies.Count == 0) return;
+        var calls = new HistoryCalls(client, servers);
+        var existing = await calls.PoliciesAsync(cancellation);
         foreach (var saved in table.Policies)
         {
             var isWanted = Named is null
