@@ -26,7 +26,6 @@ internal static class NodeDisk
         if (folder.Found is not { } found) return (folder.Open(options.Node), null);
         if (found.Identity.Node == options.Node)
         {
-            if (folder.NeedsConversion) await FirstReleasePeers.RefuseAsync(options);
             await StartupVotersCheck.RunAsync(options, found.Identity, found.Configuration);
             return (folder.Open(options.Node), null);
         }
