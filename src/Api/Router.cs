@@ -123,10 +123,7 @@ internal sealed class Router(Routes routes, AllowedHosts hosts, Gate gate, Store
         return MayChange(request) ? CrossSite.ProblemOf(request.Headers, hosts) : null;
     }
 
-    /// <summary>
-    /// Splits the raw request target into application, path and query. The application is part of the path because an
-    /// older node then refuses the request; it would ignore a header or parameter, and use the ordinary keys.
-    /// </summary>
+    /// <summary>Splits the raw request target into application, path and query.</summary>
     private static Parsed<(string? Application, string Path, QueryText Query)> TargetOf(HttpContext context)
     {
         var raw = context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;

@@ -33,9 +33,6 @@ internal sealed class OpeningNotice(NodeOptions options, ILogger log, Cancellati
     private volatile int _percent;
     private volatile bool _isRestoring;
 
-    /// <summary>
-    /// The progress message. Its first words must not change, because kv 0.4 and earlier match on them.
-    /// </summary>
     private string Text => _isRestoring
         ? $"{options.Node} is restoring, {_percent} %: it loads a backup. It serves when that is done."
         : $"{options.Node} is converting, {_percent} %: its store has an older format. It serves when that is done.";

@@ -87,19 +87,17 @@ public sealed partial class ConsoleTests : ApiTest
         Assert.Equal("null", await TextAsync("/_/ui/nodes/B"));
     }
 
-    [Theory]
-    [InlineData("""{"node":"B","problem":"B has no vote: it was removed","nodes":[]}""", "\"problemCode\":\"no-vote")]
-    [InlineData("<html>", "^null$")]
-    public async Task The_status_of_a_node_of_0_4_gets_its_code_and_a_page_is_no_status(string sent, string shown)
+    [Fact]
+    public async Task A_page_is_no_status()
     {
         var builder = WebApplication.CreateEmptyBuilder(new());
         builder.WebHost.UseKestrelCore().UseUrls("http://127.0.0.1:0");
         await using var other = builder.Build();
-        other.Run(context => context.Response.WriteAsync(sent));
+        other.Run(context => context.Response.WriteAsync("<html>"));
         await other.StartAsync();
         var address = new Uri(other.Urls.Single()).Authority;
         View.Status = View.Status with { Nodes = [new("B", "up", true, address, 0, true, 5, 4096, null)] };
-        await Poll.UntilAsync("it is shown", async () => Regex.IsMatch(await TextAsync("/_/ui/nodes/B"), shown));
+        await Poll.UntilAsync("it is shown", async () => await TextAsync("/_/ui/nodes/B") == "null");
     }
 
     /// <summary>The tree of keys depends on this: level.js makes such cursors.</summary>

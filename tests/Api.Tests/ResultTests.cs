@@ -86,7 +86,7 @@ public sealed class ResultTests : ApiTest
         Assert.InRange(_store.LastChange!.RepeatAge.TotalSeconds, 2.5, 2.5 + Poll.Patience.TotalSeconds);
         (await PutAsync("/k", "1", id)).Is(201);
         Assert.Equal(0, _store.LastChange!.RepeatAge.TotalMilliseconds);
-        (await PutAsync("/k", "1", id, ("Idempotency-Age", "0"))).Is(201); // older clients round a quick retry to 0
+        (await PutAsync("/k", "1", id, ("Idempotency-Age", "0"))).Is(201); // a client may round a quick retry to 0
         Assert.True(_store.LastChange!.RepeatAge.TotalMilliseconds >= 1);
         const string Batch = """{"operations":[{"op":"increment","key":"k","idempotencyKey":"x"}]}""";
         (await Node.SendAsync("POST", "/_/batch", Json(Batch), ("Idempotency-Age", "0"))).Is(200);

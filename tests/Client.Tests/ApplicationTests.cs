@@ -25,7 +25,7 @@ public sealed class ApplicationTests
 
     /// <summary>Every released node refuses an unknown path below /_/, and ignores an unknown header.</summary>
     [Fact]
-    public void Every_request_about_keys_has_a_path_that_older_nodes_refuse()
+    public void Every_request_about_keys_names_the_application_in_its_path()
     {
         KvRequest[] requests =
         [

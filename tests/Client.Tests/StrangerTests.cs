@@ -91,9 +91,9 @@ public sealed class StrangerTests
         }
     }
 
-    /// <summary>An older node's answers without a body have no sign, so the client asks something else.</summary>
+    /// <summary>Nothing then identifies a response without a body, so the client sends a probe.</summary>
     [Fact]
-    public async Task A_node_of_an_older_version_is_recognized()
+    public async Task A_node_is_recognized_if_a_proxy_drops_its_header()
     {
         await using var cluster = await KvCluster.StartAsync();
         cluster.A.Fault = async (context, next) =>

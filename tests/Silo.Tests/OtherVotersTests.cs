@@ -19,15 +19,6 @@ public sealed class OtherVotersTests
         Assert.Equal(mayVote, MayVote(new() { ["problem"] = problem, ["problemCode"] = code }));
 
     [Theory]
-    [InlineData("B has no vote: its disk went backward", false)]
-    [InlineData("the new disk of B is being filled, but it is full", false)]
-    [InlineData("B does not reach a majority of A, B, C", true)]
-    [InlineData("C has no vote: it was removed", true)]
-    [InlineData(null, true)]
-    public void A_node_of_0_4_is_understood_without_a_code(string? problem, bool mayVote) =>
-        Assert.Equal(mayVote, MayVote(new() { ["problem"] = problem }));
-
-    [Theory]
     [InlineData(2), InlineData(3)]
     public void A_replaced_or_added_disk_gets_a_warning_until_it_has_joined(byte number)
     {

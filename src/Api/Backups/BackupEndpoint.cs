@@ -18,7 +18,6 @@ internal sealed class BackupEndpoint(StoreEngine engine, Commands commands)
     public async ValueTask<Problem?> PageAsync(ApiRequest request)
     {
         var (floor, snapshot) = (request.Query.Flag("floor"), request.Query.Flag("snapshot"));
-        // Histories are sent only on request, because an older kv cannot read their records.
         var histories = request.Query.Flag("histories");
         if ((floor.Problem ?? snapshot.Problem ?? histories.Problem) is { } noFlag) return noFlag;
         if (floor.Value) return await FloorAsync(request);

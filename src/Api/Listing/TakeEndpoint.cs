@@ -24,7 +24,6 @@ internal sealed class TakeEndpoint(StoreEngine engine)
         switch (taken.Value)
         {
             case null:
-                // Not 404, which is the answer of an older node that does not know the path.
                 context.Response.StatusCode = StatusCodes.Status204NoContent;
                 return null;
             case (Outcome.Unknown, { } entry):

@@ -18,7 +18,7 @@ internal sealed class WatchEndpoint(StoreEngine engine, Gate gate, WatchMemory m
         if (opening is WatchOpening.Gone { Reason: var gone }) return Problems.Gone(gone);
         if (opening is WatchOpening.Unavailable { Reason: var not }) return ResultMap.CannotWatch(not);
         var events = ((WatchOpening.Opened)opening).Events;
-        // Confirm the parameter, because older nodes ignore it and would silently skip revisions.
+        // Clients require this confirmation, because a watch without histories would silently skip revisions.
         if (parsed.Value.Query.History) context.Response.Headers["Watch-History"] = "true";
         // A node that stops ends its answers, so that clients resume at another node immediately.
         var revoked = gate.KeepChecking(request, parsed.Value.Query.Prefix);

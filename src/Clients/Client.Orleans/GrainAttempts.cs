@@ -64,45 +64,17 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
         TryAsync<KeyRead, ReadResult>(
             (store, stop) => store.GetAsync(key, stop), Classify, maxWait, cancellation);
 
-    public Task<Attempt<ReadResult>> ReadSettledAsync(string key, TimeSpan maxWait, CancellationToken cancellation)
-    {
-        return TryAsync<KeyRead, ReadResult>(CallAsync, Classify, maxWait, cancellation);
+    public Task<Attempt<ReadResult>> ReadSettledAsync(string key, TimeSpan maxWait, CancellationToken cancellation) =>
+        TryAsync<KeyRead, ReadResult>(
+            (store, stop) => store.GetSettledAsync(key, stop), Classify, maxWait, cancellation);
 
-        async Task<KeyRead> CallAsync(IStoreGrain store, CancellationToken stop)
-        {
-            try
-            {
-                return await store.GetSettledAsync(key, stop).ConfigureAwait(false);
-            }
-            catch (TypeLoadException)
-            {
-                return KeyRead.From(new ReadResult.Unavailable("A settled read needs a node of version 0.9 or later."));
-            }
-        }
-    }
-
-    /// <returns>The result of the attempt. Its reply is null if the node is too old for histories.</returns>
-    public Task<Attempt<HistoryRead?>> GetHistoryAsync(string key, TimeSpan maxWait, CancellationToken cancellation)
-    {
-        return TryAsync<HistoryRead?, HistoryRead?>(
-            CallAsync,
-            read => read?.Unavailable is { } reason
-                ? Attempt<HistoryRead?>.NotServed(reason, read.IsOverloaded)
-                : new Attempt<HistoryRead?>.Answered(read, true),
+    public Task<Attempt<HistoryRead>> GetHistoryAsync(string key, TimeSpan maxWait, CancellationToken cancellation) =>
+        TryAsync<HistoryRead, HistoryRead>(
+            (store, stop) => store.GetHistoryAsync(key, stop),
+            read => read.Unavailable is { } reason
+                ? Attempt<HistoryRead>.NotServed(reason, read.IsOverloaded)
+                : new Attempt<HistoryRead>.Answered(read, true),
             maxWait, cancellation);
-
-        async Task<HistoryRead?> CallAsync(IStoreGrain store, CancellationToken stop)
-        {
-            try
-            {
-                return await store.GetHistoryAsync(key, stop).ConfigureAwait(false);
-            }
-            catch (TypeLoadException)
-            {
-                return null;
-            }
-        }
-    }
 
     public Task<Attempt<WriteResult>> ChangeAsync(
         string key, KeyChange change, TimeSpan maxWait, CancellationToken cancellation) =>
@@ -112,24 +84,10 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
             leavesOpen: change.Condition == (byte)ConditionKind.Revision ? LeavesRevisionOpen : LeavesOpen);
 
     public Task<Attempt<WriteResult>> PushAsync(
-        string prefix, KeyChange put, TimeSpan maxWait, CancellationToken cancellation)
-    {
-        return TryAsync<KeyWrite, WriteResult>(
-            CallAsync, write => Classify(put, write), maxWait, cancellation, leavesOpen: LeavesOpen);
-
-        async Task<KeyWrite> CallAsync(IStoreGrain store, CancellationToken stop)
-        {
-            try
-            {
-                return await store.PushAsync(prefix, put, stop).ConfigureAwait(false);
-            }
-            catch (TypeLoadException)
-            {
-                return KeyWrite.From(
-                    new WriteResult.NotApplied("The node runs a version that has no sequences: upgrade it."));
-            }
-        }
-    }
+        string prefix, KeyChange put, TimeSpan maxWait, CancellationToken cancellation) =>
+        TryAsync<KeyWrite, WriteResult>(
+            (store, stop) => store.PushAsync(prefix, put, stop), write => Classify(put, write), maxWait, cancellation,
+            leavesOpen: LeavesOpen);
 
     /// <param name="routingKey">The key whose owner should run the transaction; null for the usual route.</param>
     public Task<Attempt<TransactionResult>> TransactAsync(
@@ -137,8 +95,8 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
         CancellationToken cancellation)
     {
         return TryAsync<TransactionReply, TransactionResult>(
-            CallAsync, AttemptOf, maxWait, cancellation,
-            via: routingKey is { } key ? RouteToOwner(key.Text, maxWait) : null,
+            (store, stop) => store.AsReference<ITransactionGrain>().TransactAsync(call, stop), AttemptOf, maxWait,
+            cancellation, via: routingKey is { } key ? RouteToOwner(key.Text, maxWait) : null,
             leavesOpen: transaction.IsReadOnly ? null : LeavesTransactionOpen);
 
         bool LeavesTransactionOpen(TransactionReply reply) => reply.Outcome.Kind == WriteKind.Committed
@@ -155,53 +113,6 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
         TransactionResult ResultOf(TransactionReply reply) => reply.Outcome.Kind == WriteKind.Committed
             ? new(reply.Outcome.ToResult(), reply.Succeeded, Array.ConvertAll(reply.Results, StepOf))
             : transaction.Failed(reply.Outcome.ToResult(), reply.RefusedAt, reply.Succeeded);
-
-        async Task<TransactionReply> CallAsync(IStoreGrain store, CancellationToken stop)
-        {
-            try
-            {
-                return await store.AsReference<ITransactionGrain>().TransactAsync(call, stop).ConfigureAwait(false);
-            }
-            catch (TypeLoadException)
-            {
-                var old = new WriteResult.NotApplied(
-                    "The node runs an older version, which has no transactions: upgrade it.");
-                return new(KeyWrite.From(old), false, [], null);
-            }
-        }
-    }
-
-    /// <summary>
-    /// Sends an unconditional clear, for an older node that cannot recognize a repeated clear by its epoch. It must not
-    /// be sent twice.
-    /// </summary>
-    public Task<Attempt<WriteResult>> ClearAsync(TimeSpan maxWait, CancellationToken cancellation) =>
-        TryAsync<KeyWrite, WriteResult>(
-            (store, stop) => store.ClearAsync(stop), Classify, maxWait, cancellation, leavesOpen: LeavesOpen);
-
-    /// <returns>
-    /// The current clear epoch, which makes a clear safe to retry; null if the node is too old for that.
-    /// </returns>
-    public Task<Attempt<long?>> FindEpochAsync(TimeSpan maxWait, CancellationToken cancellation)
-    {
-        return TryAsync<KeyWrite?, long?>(BeginAsync, begun => begun?.ToResult() switch
-        {
-            null => new Attempt<long?>.Answered(null, true),
-            WriteResult.Committed { Revision: var epoch } => new Attempt<long?>.Answered(epoch, true),
-            _ => new Attempt<long?>.Busy(begun.Reason ?? "", null),
-        }, maxWait, cancellation);
-
-        static async Task<KeyWrite?> BeginAsync(IStoreGrain store, CancellationToken stop)
-        {
-            try
-            {
-                return await store.BeginClearAsync(stop).ConfigureAwait(false);
-            }
-            catch (TypeLoadException)
-            {
-                return null; // how a silo answers a call that it does not know
-            }
-        }
     }
 
     public Task<Attempt<WriteResult>> BeginClearAsync(TimeSpan maxWait, CancellationToken cancellation) =>
@@ -216,9 +127,7 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
     public Task<Attempt<KeyPage>> ListAsync(
         ListQuery query, bool withValues, TimeSpan maxWait, CancellationToken cancellation) =>
         TryAsync<KeyPage, KeyPage>(
-            (store, stop) => query.IsPlain // older nodes have only this call
-                ? store.ListAsync(query.Prefix, query.After, query.Limit, withValues, stop)
-                : store.ListRangeAsync(query, withValues, stop),
+            (store, stop) => store.ListRangeAsync(query, withValues, stop),
             page => page.Error is { } error
                 ? Attempt<KeyPage>.NotServed(error, page.IsOverloaded)
                 : new Attempt<KeyPage>.Answered(page, true),
@@ -316,7 +225,10 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
         {
             if (cancellation.IsCancellationRequested) throw Attempts.Canceled(e, cancellation);
             Leave(route);
-            // A rejection speaks only for one copy of the call, like a refusal above.
+            // A silo answers a call that it does not know with a TypeLoadException. That and a rejection speak only for
+            // one copy of the call, like a refusal above.
+            if (e is TypeLoadException && (closed == gateways.Closed || leavesOpen is null))
+                return new Attempt<TResult>.Refused($"the node does not know this call; upgrade it ({e.Message})");
             if (StoreContext.IsRejection(e) && (closed == gateways.Closed || leavesOpen is null))
                 return Attempt<TResult>.NotServed(e.Message, isOverloaded: false);
             // Orleans looks for a connection before it sends a call, and again only if that connection closes.

@@ -56,14 +56,13 @@ internal sealed class StoreCalls
             : new ReadResult.Unavailable(ended.WhyNot);
     }
 
-    /// <exception cref="NotSupportedException">The node is too old for histories.</exception>
     public async Task<HistoryRead> GetHistoryAsync(string key, CancellationToken cancellation)
     {
-        var ended = await RunAsync<HistoryRead?>(
+        var ended = await RunAsync<HistoryRead>(
             new("history", Repetition.Read), (p, c) => Attempts.GetHistoryAsync(key, p, c), cancellation)
             .ConfigureAwait(false);
-        return ended is RetryResult<HistoryRead?>.Answered(var read, _)
-            ? read ?? throw new NotSupportedException(HistoryJson.Unsupported)
+        return ended is RetryResult<HistoryRead>.Answered(var read, _)
+            ? read
             : new() { Unavailable = ended.WhyNot };
     }
 

@@ -22,7 +22,7 @@ public static class FolderCalls
         ArgumentNullException.ThrowIfNull(query);
         Key.CheckPrefix(query.Prefix);
         if (query.Problem is { } problem) throw new ArgumentException(problem, nameof(query));
-        return WalkOf(client).EntriesAsync(query, cancellationToken);
+        return PagesOf(client).EntriesAsync(query, cancellationToken);
     }
 
     /// <summary>
@@ -42,7 +42,7 @@ public static class FolderCalls
         ArgumentNullException.ThrowIfNull(range);
         ListQuery.Of(range, 1).Checked();
         if (FolderWalk.ProblemOfDelete(range) is { } problem) throw new ArgumentException(problem, nameof(range));
-        return WalkOf(client).DeleteAllAsync(range, deleted => progress?.Report(deleted), cancellationToken);
+        return PagesOf(client).DeleteAllAsync(range, deleted => progress?.Report(deleted), cancellationToken);
     }
 
     /// <inheritdoc cref="DeleteRangeAsync(IKeyValueClient, KeyRange, IProgress{long}?, CancellationToken)"/>
@@ -51,7 +51,7 @@ public static class FolderCalls
         this IKeyValueClient client, KeyRange range, CancellationToken cancellationToken) =>
         DeleteRangeAsync(client, range, progress: null, cancellationToken);
 
-    internal static (FolderEntry[], string?) KeysOf(EntryPage page) =>
+    private static (FolderEntry[], string?) KeysOf(EntryPage page) =>
         ([.. page.Entries.Select(entry => FolderEntry.OfKey(entry.Key, entry.ValueOrNull))], page.Cursor);
 
     /// <summary>The results of the deletes that a client has sent for one step.</summary>
@@ -66,8 +66,8 @@ public static class FolderCalls
         return results;
     }
 
-    private static FolderWalk WalkOf(IKeyValueClient client) =>
-        (client as IFolderClient)?.NewWalk() ?? new Walk(client);
+    private static FolderPages PagesOf(IKeyValueClient client) =>
+        (client as IFolderClient)?.Folders ?? new Walk(client);
 
     private sealed class Walk(IKeyValueClient client) : FolderWalk
     {
@@ -86,5 +86,5 @@ public static class FolderCalls
 /// </summary>
 internal interface IFolderClient
 {
-    FolderWalk NewWalk();
+    FolderPages Folders { get; }
 }

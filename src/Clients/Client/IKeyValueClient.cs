@@ -104,7 +104,6 @@ public interface IKeyValueClient
     /// <summary>Reads one page of a key range. The methods of <see cref="RangeCalls"/> do the paging for you.</summary>
     /// <param name="values">Whether the entries include their values. If not, reading one throws.</param>
     /// <exception cref="ArgumentException">The query is not valid.</exception>
-    /// <exception cref="NotSupportedException">The node runs an older version that lists only by prefix.</exception>
     /// <exception cref="StoreUnavailableException">No node answered in time.</exception>
     Task<EntryPage> ListPageAsync(
         ListQuery query, bool values = false, CancellationToken cancellationToken = default) =>
@@ -114,9 +113,7 @@ public interface IKeyValueClient
     /// Reads a key's retained revisions linearizably, newest first. A key without a history policy has only its current
     /// revision. Use <see cref="KeyHistory.Find"/> to look up one revision.
     /// </summary>
-    /// <exception cref="NotSupportedException">
-    /// The node is older than 0.6, or a custom client does not implement this method.
-    /// </exception>
+    /// <exception cref="NotSupportedException">A custom client does not implement this method.</exception>
     /// <exception cref="StoreUnavailableException">No node answered in time.</exception>
     Task<KeyHistory> GetHistoryAsync(string key, CancellationToken cancellationToken = default) =>
         throw new NotSupportedException($"{GetType().Name} does not implement {nameof(GetHistoryAsync)}.");

@@ -53,7 +53,7 @@ public static class RevisionCalls
         var valid = Key.Existing(key);
         var history = await client.GetHistoryAsync(key, cancellationToken).ConfigureAwait(false);
         var old = Target(key, history, toRevision);
-#pragma warning disable RS0030 // only for older nodes, which do not send their time
+#pragma warning disable RS0030 // only if a proxy or a custom client has dropped the store's time
         var now = history.StoreTime ?? TimeProvider.System.GetUtcNow();
 #pragma warning restore RS0030
         var (fate, why) = Reverts.Compare(valid, history.Revisions[0], old, now);

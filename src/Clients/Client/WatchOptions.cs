@@ -20,14 +20,13 @@ public sealed record WatchOptions
 
     /// <summary>
     /// Whether to deliver every revision in a key's history, in order, and a <see cref="StoreEvent.Gap"/> for missing
-    /// ones. With a node before 0.6, the enumeration throws a <see cref="NotSupportedException"/>.
+    /// ones.
     /// </summary>
     public bool History { get; init; }
 
     /// <summary>
     /// Whether to skip a put with the same value and content type as the key's last event, such as after a touch. If in
-    /// doubt, such as after a reconnect, the put is delivered; nodes before 0.8 deliver all. Cannot be combined with
-    /// <see cref="History"/>.
+    /// doubt, such as after a reconnect, the put is delivered. Cannot be combined with <see cref="History"/>.
     /// </summary>
     public bool SkipRenewals { get; init; }
 

@@ -22,8 +22,7 @@ public interface IKeyGrain : IGrainWithStringKey
     /// <summary>Reads the key's history, linearizably.</summary>
     [AlwaysInterleave]
     [Alias("History")]
-    Task<HistoryRead> GetHistoryAsync(CancellationToken cancellationToken = default) =>
-        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(GetHistoryAsync)}.");
+    Task<HistoryRead> GetHistoryAsync(CancellationToken cancellationToken = default);
 
     /// <summary>Applies one change. A committed change is on the disks of a majority of the nodes.</summary>
     /// <returns>The result, which must be checked: <see cref="KeyWrite.EnsureCommitted"/> throws on failure.</returns>

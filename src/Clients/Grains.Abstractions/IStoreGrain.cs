@@ -24,14 +24,12 @@ public interface IStoreGrain : IGrainWithIntegerKey
     /// </summary>
     [AlwaysInterleave]
     [Alias("GetSettled")]
-    Task<KeyRead> GetSettledAsync(string key, CancellationToken cancellationToken = default) =>
-        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(GetSettledAsync)}.");
+    Task<KeyRead> GetSettledAsync(string key, CancellationToken cancellationToken = default);
 
     /// <summary>Reads a key's history, linearizably.</summary>
     [AlwaysInterleave]
     [Alias("History")]
-    Task<HistoryRead> GetHistoryAsync(string key, CancellationToken cancellationToken = default) =>
-        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(GetHistoryAsync)}.");
+    Task<HistoryRead> GetHistoryAsync(string key, CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Applies one change through the key's grain. A committed change is on the disks of a majority of the nodes.
@@ -47,8 +45,7 @@ public interface IStoreGrain : IGrainWithIntegerKey
     /// <returns>The result. If committed, <see cref="KeyWrite.Number"/> is the position in the sequence.</returns>
     [AlwaysInterleave]
     [Alias("Push")]
-    Task<KeyWrite> PushAsync(string prefix, KeyChange put, CancellationToken cancellationToken = default) =>
-        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(PushAsync)}.");
+    Task<KeyWrite> PushAsync(string prefix, KeyChange put, CancellationToken cancellationToken = default);
 
     /// <summary>Deletes everything, atomically.</summary>
     /// <remarks>

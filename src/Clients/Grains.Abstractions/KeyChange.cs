@@ -56,9 +56,7 @@ public sealed class KeyChange
     /// </summary>
     [Id(12)] public long Age { get; init; }
 
-    /// <summary>
-    /// The text form of a condition on the value, such as "atLeast:30"; otherwise null. Older nodes refuse it.
-    /// </summary>
+    /// <summary>The text form of a condition on the value, such as "atLeast:30"; otherwise null.</summary>
     [Id(13)] internal string? ConditionTag { get; init; }
 
     /// <summary>Whether the answer is stored for ten minutes, because the caller may repeat the call.</summary>

@@ -70,7 +70,7 @@ public sealed class WatchPage
     /// <summary>The reason, if the node cannot serve the watch now.</summary>
     [Id(2)] public string? Unavailable { get; init; }
 
-    /// <summary>Whether the node has honored <see cref="KeyWatch.History"/>. Nodes before 0.6 ignore it.</summary>
+    /// <summary>Whether the node has honored <see cref="KeyWatch.History"/>.</summary>
     [Id(3)] public bool History { get; init; }
 
     /// <summary>

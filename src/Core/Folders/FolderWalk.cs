@@ -1,12 +1,10 @@
-using System.Runtime.CompilerServices;
-
 namespace OrleansKv;
 
 /// <summary>
 /// Implements folder listings and range deletes on top of flat listings and single deletes. It runs in the node, or in
 /// a client whose protocol has no such calls.
 /// </summary>
-internal abstract class FolderWalk
+internal abstract class FolderWalk : FolderPages
 {
     /// <summary>
     /// The smallest number of keys to request. Used after skipping a large folder, as the next is probably large too.
@@ -29,48 +27,12 @@ internal abstract class FolderWalk
         _ => ListQuery.Of(range, 1).Problem,
     };
 
-    /// <summary>Lists the entries of all pages, and merges the parts of a folder that spans several pages.</summary>
-    public async IAsyncEnumerable<FolderEntry> EntriesAsync(
-        FolderQuery query, [EnumeratorCancellation] CancellationToken cancellation)
-    {
-        FolderEntry? open = null;
-        string? cursor = null;
-        do
-        {
-            (var entries, cursor) = await ReadAsync(query, cursor, Limits.PageKeys, cancellation).ConfigureAwait(false);
-            foreach (var entry in entries)
-            {
-                var continues = entry.Name == open?.Name;
-                if (open is not null && !continues) yield return open;
-                open = continues ? open!.Plus(entry) : entry;
-            }
-        }
-        while (cursor is not null);
-        if (open is not null) yield return open;
-    }
-
-    /// <summary>Deletes all keys of a range, page by page, and returns their number.</summary>
-    /// <param name="report">Gets the number of deleted keys after each step.</param>
-    /// <exception cref="KeyValueException">Some keys may be left.</exception>
-    public async Task<long> DeleteAllAsync(KeyRange range, Action<long> report, CancellationToken cancellation)
-    {
-        var (total, cursor) = (0L, (string?)null);
-        do
-        {
-            (var deleted, cursor, var failure) = await DeleteAsync(range, cursor, cancellation).ConfigureAwait(false);
-            failure?.OrThrow(range.Prefix);
-            report(total += deleted);
-        }
-        while (cursor is not null);
-        return total;
-    }
-
     /// <summary>
     /// Reads one page of keys and folders. Without sizes, the keys inside a folder are skipped in one step. With sizes,
     /// the last folder may continue as the first entry of the next page.
     /// </summary>
     /// <param name="cursor">Valid for <see cref="FolderCursor.Parse"/>.</param>
-    public virtual async Task<(IReadOnlyList<FolderEntry> Entries, string? Cursor)> ReadAsync(
+    public sealed override async Task<(IReadOnlyList<FolderEntry> Entries, string? Cursor)> ReadAsync(
         FolderQuery query, string? cursor, int limit, CancellationToken cancellation)
     {
         var (entries, (after, from)) = (new List<FolderEntry>(), FolderCursor.Parse(cursor)!.Value);
@@ -116,7 +78,7 @@ internal abstract class FolderWalk
     /// </summary>
     /// <inheritdoc cref="ReadAsync" path="/param"/>
     /// <returns>A failure only if the step made no progress; otherwise the next step meets it again.</returns>
-    public virtual async Task<(int Deleted, string? Cursor, WriteResult? Failure)> DeleteAsync(
+    public sealed override async Task<(int Deleted, string? Cursor, WriteResult? Failure)> DeleteAsync(
         KeyRange range, string? cursor, CancellationToken cancellation)
     {
         var (after, highest) = FolderCursor.Parse(cursor)!.Value;
@@ -140,24 +102,7 @@ internal abstract class FolderWalk
         bool IsWanted(string key) => highest is null || KeyOrder.Instance.Compare(key, highest) <= 0;
     }
 
-    /// <summary>Deletes the given keys, each independently of the others.</summary>
-    /// <returns>
-    /// The number of keys deleted, the number before the first failure, and a failure, preferably an unknown outcome.
-    /// </returns>
-    public async Task<(int Deleted, int Done, WriteResult? Failure)> DeleteEachAsync(
-        string[] keys, CancellationToken cancellation)
-    {
-        var results = keys.Length == 0 ? [] : await SendDeletesAsync(keys, cancellation).ConfigureAwait(false);
-        return (
-            results.Count(one => one is WriteResult.Committed), results.TakeWhile(IsGone).Count(),
-            results.Where(one => !IsGone(one)).MaxBy(one => one is WriteResult.Unknown));
-
-        static bool IsGone(WriteResult result) => result is WriteResult.Committed or WriteResult.ConditionFailed;
-    }
-
     /// <summary>Reads one page of a flat listing, with the cursor of the next. Throws if the listing fails.</summary>
     protected abstract Task<(FolderEntry[] Keys, string? Next)> ListAsync(
         ListQuery query, bool sizes, CancellationToken cancellation);
-
-    protected abstract Task<WriteResult[]> SendDeletesAsync(string[] keys, CancellationToken cancellation);
 }

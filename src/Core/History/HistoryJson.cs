@@ -5,8 +5,8 @@ namespace OrleansKv;
 /// <summary>Writes and reads key histories and history policies as JSON, for the nodes and their clients.</summary>
 internal static class HistoryJson
 {
-    /// <summary>A client's error message for a node that is too old to support histories.</summary>
-    public const string Unsupported = "The node runs a release before 0.6, which keeps no histories: upgrade it.";
+    /// <summary>A client's error message for a history watch that the node has not confirmed.</summary>
+    public const string Unsupported = "The node has ignored the request to watch histories: upgrade it to 2.0.";
 
     /// <summary>
     /// The JSON names of revision kinds and history cuts, in the order of their numbers. They are part of the API.

@@ -18,7 +18,7 @@ public sealed record ListQuery(string Prefix, string? After, int Limit)
     /// <summary>Whether the query asks for keys, for their count, or for the next key of a queue.</summary>
     public ListMode Mode { get; init; }
 
-    /// <summary>Whether the query is a simple ascending listing by prefix, which older nodes can answer too.</summary>
+    /// <summary>Whether the query is a simple ascending listing by prefix.</summary>
     internal bool IsPlain => string.IsNullOrEmpty(From) && To is null && !Descending && Mode == ListMode.Keys;
 
     /// <summary>The request for the first page of a range.</summary>

@@ -35,9 +35,9 @@ public sealed record ClusterStatus(
 
     /// <summary>
     /// A stable code for <see cref="Problem"/>, such as "no-vote" or "no-majority"; null if nothing is wrong. Match on
-    /// this, not on the text. For a node of release 0.4 or earlier, only "no-vote" and "filling" are recognized.
+    /// this, not on the text.
     /// </summary>
-    public string? ProblemCode { get => field ?? ReleasedTexts.CodeOfProblem(Node, Problem); init; }
+    public string? ProblemCode { get; init; }
 
     /// <summary>Returns the status with this problem, unless it already has one: only the first is shown.</summary>
     /// <param name="text">Null if the node does not have this problem.</param>
@@ -88,7 +88,7 @@ public sealed record ClusterStatus(
 
     /// <summary>
     /// The names of the voters, in order; during a <see cref="Change"/>, those from before it. Null if the cluster is
-    /// not formed yet, or the node runs an older release.
+    /// not formed yet.
     /// </summary>
     public IReadOnlyList<string>? Voters { get; init; }
 
@@ -108,7 +108,7 @@ public sealed record ClusterStatus(
 
     /// <summary>
     /// Whether the answering node has seen a majority of the voters store its configuration. After a change of nodes,
-    /// keep the removed ones running until this is true. Null if the node runs a release before 1.0.
+    /// keep the removed ones running until this is true.
     /// </summary>
     public bool? VotersConfirmed { get; init; }
 
@@ -117,7 +117,7 @@ public sealed record ClusterStatus(
     /// </summary>
     public string? FileProblem { get; init; }
 
-    /// <summary>The status of backups; null if the node that answers was removed, or runs an older release.</summary>
+    /// <summary>The status of backups; null if the node that answers was removed.</summary>
     public BackupStatus? Backup { get; init; }
 
     /// <summary>

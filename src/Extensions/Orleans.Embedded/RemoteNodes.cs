@@ -1,6 +1,5 @@
 using Orleans.Configuration;
 using OrleansKv.Client;
-using OrleansKv.Consensus;
 
 namespace OrleansKv.Embedded;
 
@@ -44,9 +43,7 @@ internal sealed class RemoteNodes(OrleansKvEmbeddedOptions given, TimeProvider t
         try
         {
             var status = await client.GetStatusAsync(cancellation);
-            return (!status.Ready ? status.Problem ?? $"{status.Node} is not ready"
-                : status.FeatureLevel == FeatureLevel.First ? "a new cluster needs all nodes" // up to 0.6
-                : null, false);
+            return (status.Ready ? null : status.Problem ?? $"{status.Node} is not ready", false);
         }
         catch (StoreUnavailableException e)
         {

@@ -9,10 +9,7 @@ namespace OrleansKv.Streaming;
 /// <remarks>
 /// It includes the lagging subscribers, because a key per subscriber would cost a write per delivery.
 /// </remarks>
-/// <param name="Next">
-/// The first position that may not have reached all its subscribers. A reader of 0.4 starts there, and drops
-/// <see cref="Read"/> and <see cref="Lagging"/> when it writes.
-/// </param>
+/// <param name="Next">The first position that may not have reached all its subscribers.</param>
 /// <param name="Oldest">The entries below this position are deleted, or about to be.</param>
 /// <param name="Marks">Earlier values of <paramref name="Next"/> within the retention, the oldest first.</param>
 internal sealed record QueueCheckpoint(long Next, long Oldest, QueueCheckpoint.Mark[] Marks)

@@ -37,13 +37,6 @@ public sealed class SilenceTests
     }
 
     [Theory]
-    [InlineData("A is converting, 40 %: its store has an older format.", "converting, 40 %")]
-    [InlineData("B is restoring, 0 %: it loads a backup. It serves when that is done.", "restoring, 0 %")]
-    [InlineData("A is stopping", null)]
-    public async Task A_node_of_0_4_is_understood_without_a_code(string detail, string? shown) =>
-        Assert.Equal(shown, (await OfAsync(503, new { type = "urn:orleanskv:not-ready", detail })).Conversion);
-
-    [Theory]
     [InlineData(FailureCause.ConnectionRefused, "reworded", "A is down")]
     [InlineData(FailureCause.ForeignServer, "reworded", "A: reworded")]
     [InlineData(FailureCause.NotServing, "A is busy.", "A does not serve (it is busy)")]

@@ -13,6 +13,7 @@ public sealed class NodeChangeTests : IAsyncLifetime
     private ApiCluster _cluster = null!;
     private FakeTerminal _terminal = null!;
     private bool _isReady = true;
+    private int? _level;
     private string? _interruptedMethod;
 
     public async Task InitializeAsync()
@@ -23,7 +24,12 @@ public sealed class NodeChangeTests : IAsyncLifetime
         {
             if (context.Request.Method == _interruptedMethod) _terminal.Interrupts.Raise();
             context.Response.Headers["Served-By"] = "OrleansKv";
-            var status = _cluster.A.Status with { Ready = _isReady, Voters = ["A", "B", "C", "D", "E"] };
+            var status = _cluster.A.Status with
+            {
+                Ready = _isReady,
+                Voters = ["A", "B", "C", "D", "E"],
+                FeatureLevel = _level,
+            };
             if (context.Request.Method == "POST") context.Response.StatusCode = 204;
             else await context.Response.WriteAsJsonAsync(status);
             return true;
@@ -32,10 +38,9 @@ public sealed class NodeChangeTests : IAsyncLifetime
 
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
-    /// <summary>The second answer is that of release 0.8. After a refusal, kv would stop the new nodes.</summary>
+    /// <summary>After a refusal, kv would stop the new nodes.</summary>
     [Theory]
     [InlineData(409, "not-changed", "F is not running.", 1)]
-    [InlineData(409, "not-changed", "No majority answered in time. That may still take effect: try again.", 5)]
     [InlineData(500, "internal", "An internal error.", 5)]
     [InlineData(504, "outcome-unknown", "No majority answered in time.", 5)]
     public async Task Only_a_definite_refusal_counts_as_one(int status, string type, string detail, int code)
@@ -51,6 +56,15 @@ public sealed class NodeChangeTests : IAsyncLifetime
             return true;
         };
         Assert.Equal(code, await _terminal.RunAsync("node", "remove", "B"));
+    }
+
+    [Theory]
+    [InlineData("node remove B"), InlineData("backup old.backup")]
+    public async Task Nodes_of_an_older_release_are_refused(string command)
+    {
+        _level = 5;
+        Assert.Equal(1, await _terminal.RunAsync(command.Split(' ')));
+        Assert.Contains("a release before 2.0", $"{_terminal.Error}", StringComparison.Ordinal);
     }
 
     [Theory]

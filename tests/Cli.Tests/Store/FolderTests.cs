@@ -17,16 +17,9 @@ public sealed class FolderTests : IAsyncLifetime
 
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
-    [Theory]
-    [InlineData(false), InlineData(true)]
-    public async Task Folders_are_listed_measured_searched_and_deleted(bool isOlderNode)
+    [Fact]
+    public async Task Folders_are_listed_measured_searched_and_deleted()
     {
-        _cluster.Fault = context =>
-        {
-            var request = context.Features.Get<Microsoft.AspNetCore.Http.Features.IHttpRequestFeature>()!;
-            if (isOlderNode && request.Path is "/_/folder" or "/_/delete") request.RawTarget = "/_/unknown";
-            return Task.FromResult(false);
-        };
         (string Command, string Printed)[] steps =
         [
             ("ls", "a a/ a0 log/ u: v.w"), ("ls a/", "a/ a/1 a/b/"), ("ls log/*", "log/2026-01-02T03:04:05"),

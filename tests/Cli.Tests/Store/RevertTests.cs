@@ -109,7 +109,7 @@ public sealed class RevertTests
     }
 
     [Fact]
-    public async Task A_node_of_an_older_release_is_named_as_the_cause()
+    public async Task A_command_fails_at_a_node_that_does_not_know_its_request()
     {
         await using var cluster = await ApiCluster.StartAsync();
         cluster.Fault = context =>
@@ -121,13 +121,13 @@ public sealed class RevertTests
         string[] commands =
         [
             "history k", "history keep k --count 1", "history policies", "history purge k", "revert k",
-            "revert --prefix k --before 1m", "watch --history",
+            "revert --prefix k --before 1m", "watch --history", "ls", "del --prefix k --yes",
         ];
         foreach (var command in commands)
         {
             var terminal = cluster.Terminal();
             Assert.Equal((command, 1), (command, await terminal.RunAsync(command.Split(' '))));
-            Assert.Contains("before 0.6", $"{terminal.Error}", StringComparison.Ordinal);
+            Assert.Matches("reserved|upgrade", $"{terminal.Error}");
         }
     }
 }

@@ -66,7 +66,6 @@ public sealed class LockTests
         async Task WaitAsync(int i)
         {
             var waiter = world.Join($"{i}");
-            waiter.LacksRanges = i % 10 == 5;
             await using var lease = await waiter.AcquireAsync();
             served.Add(i);
             await world.PassAsync(0.01);

@@ -35,9 +35,6 @@ internal sealed class Participant : IKeyValueClient
     /// <summary>Seconds until a watch is established.</summary>
     public double WatchDelay { get; set; } = 0.005;
 
-    /// <summary>Its nodes run an older program, which lists only whole prefixes.</summary>
-    public bool LacksRanges { get; set; }
-
     public JsonSerializerOptions Json => throw new NotSupportedException();
 
     public Task<LockLease> AcquireAsync(CancellationToken stop = default) =>
@@ -75,12 +72,6 @@ internal sealed class Participant : IKeyValueClient
         foreach (var (key, entry) in keys ?? throw new StoreUnavailableException("no answer"))
             yield return new(key.Text, entry.Revision, entry.Value, entry.ExpiresAt);
     }
-
-    public Task<EntryPage> ListPageAsync(
-        ListQuery query, bool values = false, CancellationToken cancellationToken = default) =>
-        LacksRanges
-            ? throw new NotSupportedException()
-            : RangeCalls.FilterAsync(this, query, values, cancellationToken);
 
     /// <summary>Watches only the key that equals the prefix.</summary>
     public async IAsyncEnumerable<StoreEvent> WatchAsync(

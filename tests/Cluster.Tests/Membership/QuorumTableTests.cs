@@ -124,7 +124,7 @@ public sealed class QuorumTableTests(NodesWithoutSilos replicas)
         Assert.EndsWith($"/{live.SiloAddress.Endpoint}", Assert.Single(left!).Name, StringComparison.Ordinal);
     }
 
-    /// <summary>Nodes of the last release read and write the same keys during an upgrade.</summary>
+    /// <summary>An upgraded cluster reads the keys that the last release has stored.</summary>
     [Fact]
     public async Task Rows_and_heartbeats_are_stored_as_released()
     {

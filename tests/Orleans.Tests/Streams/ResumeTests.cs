@@ -107,7 +107,7 @@ public sealed class ResumeTests(StoreCluster cluster) : StreamTest(cluster)
     }
 
     [Fact]
-    public async Task The_part_of_a_checkpoint_that_version_0_4_keeps_covers_a_failing_subscriber()
+    public async Task A_checkpoint_as_version_0_4_stored_it_covers_a_failing_subscriber()
     {
         await RestartAsync();
         var inbox = FailingAt("2");

@@ -64,35 +64,6 @@ public sealed class SnapshotTests(BareCluster shared, ITestOutputHelper output) 
         Assert.InRange(values.Count, stored, stored + 1);
     }
 
-    [LongFact, Trait("Part", "upgrades")]
-    public async Task Nodes_of_0_3_are_backed_up_key_by_key_into_a_file_that_the_older_program_reads()
-    {
-        var released = await ReleasedProgram.BuildAsync(ReleasedProgram.Level2);
-        var cluster = NewCluster(hasSilos: false);
-        foreach (var node in cluster.Nodes) node.Program = released.Node;
-        await cluster.StartAsync();
-        await using var writers = await DependentWriters.StartAsync(cluster.Home, [cluster.A, cluster.B]);
-        Assert.Equal(4, (await KvCommand.RunAsync(cluster.Home, $"backup {File}")).Code);
-        Assert.Contains("is not a snapshot", $"{await KvAsync(cluster, $"backup {File} --key-by-key")}");
-        Assert.False((await DependentWriters.ReadAsync(File)).Header.IsSnapshot);
-        await released.KvAsync(cluster.Home, $"restore {File} --dry-run");
-        foreach (var node in cluster.Nodes)
-            Assert.Equal(
-                $"{DependentWriters.Padding}",
-                (await KvAsync(cluster, $"keys m/ --count --server {node.Name}")).Output);
-
-        foreach (var node in cluster.Nodes)
-        {
-            await node.TerminateAsync();
-            node.Program = ReleasedProgram.Today.Node;
-        }
-        await cluster.StartAsync();
-        var before = writers.Acknowledged;
-        await KvAsync(cluster, $"backup {File} --force");
-        await AssertOneInstantAsync(before);
-        await released.KvAsync(cluster.Home, $"backup {File} --force --rate 100000");
-    }
-
     private static async Task<ProgramRun> KvAsync(LocalCluster cluster, string words)
     {
         var run = await KvCommand.RunAsync(cluster.Home, words);

@@ -2,11 +2,11 @@ using System.Diagnostics;
 
 namespace OrleansKv.Processes;
 
-/// <summary>Today's packages beside those of the last release, and beside those of the next one.</summary>
-[Trait("Part", "upgrades")]
+/// <summary>Today's packages beside those of a later release.</summary>
+[Trait("Part", "packages")]
 public sealed class PackageMixTests
 {
-    private const string Last = "0.4.0-mix", Today = "2.0.0-mix", Next = "2.1.0-mix";
+    private const string Today = "2.0.0-mix", Next = "2.1.0-mix";
 
     private static readonly string[] Projects =
         ["Orleans.Embedded", "Orleans.Streaming", "AspNetCore", "Orleans", "Client", "Core"];
@@ -15,28 +15,26 @@ public sealed class PackageMixTests
     public async Task A_mix_of_packages_that_share_internals_is_reported()
     {
         using var folder = new TempFolder();
-        await ReleasedProgram.BuildAsync(ReleasedProgram.Level3);
-        await PackAsync(ReleasedProgram.SourcesOf(ReleasedProgram.Level3), Last, "-p:RunAnalyzers=false");
-        await PackAsync(Repository.Root, Today, "--no-build");
-        await PackAsync(Repository.Root, Next, "--no-build");
+        await PackAsync(Today);
+        await PackAsync(Next);
 
         await ExpectAsync("build", "0 Error", ("Orleans.Embedded", Today), ("Orleans.Streaming", Today));
-        await ExpectAsync("build", "0 Error", ("AspNetCore", Last), ("Client", Today));
-        await ExpectAsync("restore", "NU1605", ("Orleans.Embedded", Today), ("Client", Last));
+        await ExpectAsync("restore", "NU1605", ("Orleans.Embedded", Next), ("Client", Today));
         await ExpectAsync("restore", "NU1107", ("Orleans.Embedded", Today), ("Orleans.Streaming", Next));
         await ExpectAsync("restore", "NU1608", ("Client", Today), ("Core", Next));
-        await ExpectAsync("build", "OKV0001", ("Orleans.Embedded", Last), ("Client", Today));
-        await ExpectAsync("build", "OKV0001", ("Orleans.Embedded", Today), ("Orleans.Streaming", Last));
+        await ExpectAsync("build", "OKV0001", ("Client", Today), ("Core", Next));
+        await ExpectAsync("build", "OKV0001", ("AspNetCore", Today), ("Client", Next));
 
-        async Task PackAsync(string root, string version, string option)
+        async Task PackAsync(string version)
         {
+            var src = Path.Combine(Repository.Root, "src");
             var projects = Projects
-                .SelectMany(name => Directory.GetFiles($"{root}/src", $"{name}.csproj", SearchOption.AllDirectories))
+                .SelectMany(name => Directory.GetFiles(src, $"{name}.csproj", SearchOption.AllDirectories))
                 .Select(path => $"<Project Path='{path}' />");
             await File.WriteAllTextAsync(folder["packed.slnx"], $"<Solution>{string.Concat(projects)}</Solution>");
             var run = await DotnetAsync(
-                "pack", folder["packed.slnx"], option, "-o", folder["packed"], $"-p:MinVerVersionOverride={version}",
-                $"-p:Version={version}", "-p:ShouldUnsetParentConfigurationAndPlatform=false");
+                "pack", folder["packed.slnx"], "--no-build", "-o", folder["packed"], $"-p:Version={version}",
+                "-p:ShouldUnsetParentConfigurationAndPlatform=false");
             Assert.True(run.Code == 0, $"{run}");
         }
 

@@ -202,7 +202,7 @@ public sealed class NodeChangeTests(ITestOutputHelper output) : IAsyncLifetime
         Assert.Empty(clients.Failures);
         await _cluster.OkAsync("server kill B");
         await AllKeysAreThereAsync();
-        Assert.Equal("7", await released.KvAsync(_cluster.Home, "get many/7 --server D"));
+        Assert.Equal("7", await _cluster.OkAsync("get many/7 --server D"));
     }
 
     private async Task StartAsync(int nodes)

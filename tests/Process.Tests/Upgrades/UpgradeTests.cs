@@ -3,7 +3,7 @@ using Xunit.Abstractions;
 
 namespace OrleansKv.Processes;
 
-/// <summary>Upgrades of the released commits by kv, and their clients and backups with the nodes of today.</summary>
+/// <summary>Upgrades of the released commits by kv, their backups, and the clients of 1.0 with today's nodes.</summary>
 /// <remarks>docs/upgrading.md; docs/internals/protocol/versions.md, R59.</remarks>
 [Collection(WholeMachineCollection.Name)]
 [Trait("Part", "upgrades")]
@@ -15,7 +15,7 @@ public sealed class UpgradeTests(ITestOutputHelper output)
     private static readonly ReleasedProgram Today = ReleasedProgram.Today;
 
     [Theory, Tier(3), MemberData(nameof(ReleasedProgram.Commits), MemberType = typeof(ReleasedProgram))]
-    public async Task Kv_upgrades_a_release_whose_clients_and_backups_keep_working(string commit)
+    public async Task Kv_upgrades_a_release_whose_data_and_backups_stay_readable(string commit)
     {
         var released = await ReleasedProgram.BuildAsync(commit);
         await using var cluster = new LocalCluster();
@@ -23,16 +23,19 @@ public sealed class UpgradeTests(ITestOutputHelper output)
         try
         {
             await released.KvAsync(home, "up --detach");
-            await UseAsync(Today, home, cluster.Nodes.Select(node => node.Http));
+            await UseAsync(released, home, cluster.Nodes.Select(node => node.Http));
             await released.KvAsync(home, $"backup {home}/old.backup");
             Assert.Contains("No node was restarted", (await Today.TryKvAsync(home, "restart --rolling")).Error);
             await Today.KvAsync(home, "restart");
-            Assert.Equal("over-orleans", await released.KvAsync(home, "get used"));
+            Assert.Equal("over-orleans", await Today.KvAsync(home, "get used"));
             Assert.Contains($"feature level {FeatureLevel.Latest}", await Today.KvAsync(home, "status"));
-            await UseAsync(released, home, cluster.Nodes.Select(node => node.Http));
+            await UseAsync(Today, home, cluster.Nodes.Select(node => node.Http));
             await Today.KvAsync(home, "clear --yes");
             await Today.KvAsync(home, $"restore {home}/old.backup");
             Assert.Equal("over-orleans", await Today.KvAsync(home, "get used"));
+            if (commit != ReleasedProgram.Release10) return;
+
+            await UseAsync(released, home, cluster.Nodes.Select(node => node.Http));
             await released.KvAsync(home, "clear --yes");
             await released.KvAsync(home, $"restore {home}/old.backup");
             Assert.Equal("over-orleans", await released.KvAsync(home, "get used"));
@@ -44,7 +47,7 @@ public sealed class UpgradeTests(ITestOutputHelper output)
     }
 
     [LongFact]
-    public async Task The_first_release_is_converted_visibly_keeps_its_clients_and_refuses_the_new_store()
+    public async Task The_first_release_is_converted_visibly_and_refuses_the_new_store()
     {
         var first = await ReleasedProgram.BuildAsync(ReleasedProgram.Sqlite);
         using var folder = new TempFolder();
@@ -54,13 +57,9 @@ public sealed class UpgradeTests(ITestOutputHelper output)
         {
             await first.KvAsync(home, $"up --detach --ports {port}");
             var lines = Enumerable.Range(0, ManyKeys).Select(i => $$"""{"key":"many/{{i}}","value":{{i}}}""");
-            await Today.KvAsync(home, "import -", string.Join('\n', lines));
-            await UseAsync(Today, home, addresses);
+            await first.KvAsync(home, "import -", string.Join('\n', lines));
             await first.OverOrleansAsync(home, "set _/mine kept");
-            Assert.Contains("runs the first release", (await Today.TryKvAsync(home, "restart --rolling")).Error);
-            await first.KvAsync(home, "server kill A");
-            Assert.Contains("stop all nodes", (await Today.TryKvAsync(home, "server start A")).Error);
-            await first.KvAsync(home, "server start A");
+            Assert.Contains("No node was restarted", (await Today.TryKvAsync(home, "restart --rolling")).Error);
             await first.KvAsync(home, "server kill all");
 
             var up = await Today.TryKvAsync(home, "up --detach");
@@ -71,8 +70,8 @@ public sealed class UpgradeTests(ITestOutputHelper output)
                 "(?s)A converts its store.*A is converting, 40 %.*A converted its store in",
                 await File.ReadAllTextAsync(folder["A.log"]));
             Assert.Equal(ManyKeys, (await Today.KvAsync(home, "keys many/")).Split('\n').Length);
-            await UseAsync(first, home, addresses);
-            Assert.Contains("\"mode\": \"orleans\"", await first.KvAsync(home, "status --json"));
+            await UseAsync(Today, home, addresses);
+            Assert.Contains("\"mode\": \"orleans\"", await Today.KvAsync(home, "status --json"));
             await UseOldKeyAsync(home);
 
             await Today.KvAsync(home, "down");
@@ -80,7 +79,7 @@ public sealed class UpgradeTests(ITestOutputHelper output)
             Assert.Contains("A cannot start: store.db has format version 3", back.Error);
             await Today.KvAsync(home, "up --detach --standalone");
             Assert.Contains("\"mode\": \"standalone\"", await Today.KvAsync(home, "status --json"));
-            Assert.Equal("7", await first.KvAsync(home, "get many/7"));
+            Assert.Equal("7", await Today.KvAsync(home, "get many/7"));
         }
         finally
         {

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using OrleansKv.Backups;
 using OrleansKv.Cli.Http;
+using OrleansKv.Cli.Local;
 using OrleansKv.Cli.Store;
 using OrleansKv.Client.Retrying;
 
@@ -16,12 +17,11 @@ internal sealed class Backup(Terminal terminal, StoreClient client, ServerChoice
         await using var to = await Devices.OpenOutputAsync(terminal, options.File, cancellation);
         if (to is null) RefuseToReplace();
         var status = await StatusAsync(cancellation);
+        if (status.RunsOlderRelease())
+            throw CliException.Usage("The nodes run a release before 2.0: back them up with the kv of that release.");
         // The header is written last, and a pipe cannot be rewound.
         using var writer = new BackupWriter(to is null ? OutputFile.Create(options.File) : new PartFile(to));
-        var source = new HttpBackupSource(terminal, client, servers, options.Rate)
-        {
-            FeatureLevel = status.FeatureLevel,
-        };
+        var source = new HttpBackupSource(terminal, client, servers, options.Rate);
         var copy = new BackupCopy(source, writer, client.Access.Application, terminal.Time);
         BackupHeader header;
         await using (var progress = new BulkProgress(terminal, "backup", Expected(status)))

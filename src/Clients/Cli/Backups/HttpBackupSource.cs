@@ -16,8 +16,6 @@ internal sealed class HttpBackupSource(Terminal terminal, StoreClient client, Se
     /// </summary>
     private const double ListingRate = 2000;
 
-    private const int LevelOfRestores = 6;
-
     private readonly Throttle? _snapshotPace = rate is { } given ? new(given, terminal.Time) : null;
     private readonly Throttle _listingPace = new(rate ?? ListingRate, terminal.Time);
     private ServerChoice? _reading;
@@ -28,23 +26,15 @@ internal sealed class HttpBackupSource(Terminal terminal, StoreClient client, Se
     /// </summary>
     private string _histories = "";
 
-    /// <summary>The feature level of the nodes; null if they do not report one.</summary>
-    public int? FeatureLevel { get; init; }
-
     public async Task<IReadOnlyList<HistoryPolicy>> PoliciesAsync(CancellationToken cancellation)
     {
-        var policies = await new HistoryCalls(client, servers).PoliciesAsync(cancellation) ?? [];
+        var policies = await new HistoryCalls(client, servers).PoliciesAsync(cancellation);
         _histories = policies.Count > 0 ? "&histories" : "";
         return policies;
     }
 
-    /// <remarks>
-    /// Older nodes are backed up before an upgrade. They record no restores, and reject the request unless it is an
-    /// admin's.
-    /// </remarks>
-    public async Task<RestoreState> RestoresAsync(CancellationToken cancellation) => FeatureLevel < LevelOfRestores
-        ? RestoreState.Empty
-        : await new RestoreCalls(client, servers).ReadAsync(cancellation);
+    public Task<RestoreState> RestoresAsync(CancellationToken cancellation) =>
+        new RestoreCalls(client, servers).ReadAsync(cancellation);
 
     /// <summary>
     /// Reads a page of a snapshot; a null cursor starts a new snapshot. Each new one tries a different node first,

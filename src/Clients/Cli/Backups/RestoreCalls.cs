@@ -12,12 +12,10 @@ internal sealed class RestoreCalls(StoreClient client, ServerChoice servers)
     /// <summary>The timeout of one attempt at a change, which takes about six seconds while a node is down.</summary>
     private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(15);
 
-    /// <summary>Reads the state. Nodes before 2.0 have none, and must still be backed up before an upgrade.</summary>
     public async Task<RestoreState> ReadAsync(CancellationToken cancellation)
     {
-        var reply = await client.SendAsync(servers, new(HttpMethod.Get, Path), cancellation);
-        if (reply.Status == 404) return RestoreState.Empty;
-        return reply.Succeeded ? RestoreState.Read(reply.Body.Span) : throw StoreClient.FailureOf(reply);
+        var reply = await client.SendAndCheckAsync(servers, new(HttpMethod.Get, Path), cancellation);
+        return RestoreState.Read(reply.Body.Span);
     }
 
     /// <summary>Finds the unfinished restore of the client's application, or the one of the whole store.</summary>

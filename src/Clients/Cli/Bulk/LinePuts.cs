@@ -43,9 +43,7 @@ internal sealed class LinePuts(StoreClient client, Action<FailedLine> failed, St
                 ended(line.Number, await PutUnlessLockedAsync(line, options, servers, cancellation));
             else puts.Add(new(line, new BatchOperation.Set(line.Key, line.Entry.Value, options).Prepare()));
         }
-        // Older nodes take a time of expiry only in a batch.
-        var isBatch = puts.Count > 1 || puts is [{ Operation.Change.Expiry.IsNone: false }];
-        var ends = isBatch ? await PutBatchAsync(puts, servers, cancellation) : [null];
+        var ends = puts.Count > 1 ? await PutBatchAsync(puts, servers, cancellation) : [null];
         foreach (var (put, end) in puts.Zip(ends))
             ended(put.Line.Number, end ?? await PutOneAsync(put, servers, cancellation));
     }

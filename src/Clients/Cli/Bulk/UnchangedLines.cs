@@ -14,7 +14,7 @@ internal sealed class UnchangedLines(StoreClient client, ServerChoice servers)
     /// <exception cref="CliException">No server answered.</exception>
     public async Task<ImportLine[]> FindAsync(IReadOnlyList<ImportLine> lines, CancellationToken cancellation)
     {
-        _policies ??= PolicyTable.Of(await new HistoryCalls(client, servers).PoliciesAsync(cancellation) ?? []);
+        _policies ??= PolicyTable.Of(await new HistoryCalls(client, servers).PoliciesAsync(cancellation));
         var covered = lines.Where(line => line.Entry.Condition == Condition.Always
             && _policies.Covering(client.Access.Application, line.Key) is not null).ToArray();
         var isSame = await new StoredValues(client, servers)

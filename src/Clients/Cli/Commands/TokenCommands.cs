@@ -88,7 +88,6 @@ internal sealed class TokenCommands(Terminal terminal)
         CancellationToken cancellation)
     {
         if (prefixes.Contains("")) throw CliException.Usage("--prefix is empty. If you mean every key, write '*'.");
-        // A node of 0.7 would take the star literally, so it is dropped here already.
         prefixes = prefixes.Contains("*") ? [] : [.. prefixes.Select(Store.Prefix.Of).Select(PrefixPattern.Of)];
         if (Path.Exists(file))
             throw CliException.Usage(

@@ -35,7 +35,7 @@ internal sealed class ClockChecks(StoreClient store, ServerChoice servers, Termi
         var findings = new List<Finding>();
         try
         {
-            var policies = await new HistoryCalls(store, servers).PoliciesAsync(cancellation) ?? [];
+            var policies = await new HistoryCalls(store, servers).PoliciesAsync(cancellation);
             foreach (var policy in policies)
             {
                 if (HistoryTimes.IsAhead(policy.Since, await _clock.NowAsync(cancellation)))

@@ -45,7 +45,7 @@ internal sealed record Silence(SilenceKind Kind, string Reason, int Percent = 0)
     {
         "no-token" or "wrong-token" => new(SilenceKind.RefusesCaller, reason),
         "unavailable" => new(SilenceKind.CannotCheckToken, reason), // the status itself needs no majority
-        "not-ready" => (OpeningIn(problem) ?? ReleasedTexts.OpeningIn(reason)) switch
+        "not-ready" => OpeningIn(problem) switch
         {
             (ProblemCodes.Converting, var percent) => new(SilenceKind.Converting, reason, percent),
             (ProblemCodes.Restoring, var percent) => new(SilenceKind.Restoring, reason, percent),
@@ -54,13 +54,11 @@ internal sealed record Silence(SilenceKind Kind, string Reason, int Percent = 0)
         _ => new(SilenceKind.Other, reason),
     };
 
-    /// <returns>
-    /// The problem code and progress in a "not ready" response; null if the node is too old to send a code.
-    /// </returns>
-    private static (string? Code, int Percent)? OpeningIn(KvReply problem)
+    /// <returns>The problem code and progress in a "not ready" response; no code if it has none.</returns>
+    private static (string? Code, int Percent) OpeningIn(KvReply problem)
     {
         using var json = JsonDocument.Parse(problem.Body);
-        if (!json.RootElement.TryGetProperty("problemCode", out var code)) return null;
+        if (!json.RootElement.TryGetProperty("problemCode", out var code)) return default;
         json.RootElement.TryGetProperty("percent", out var number);
         return ($"{code}", number.ValueKind == JsonValueKind.Number && number.TryGetInt32(out var done) ? done : 0);
     }

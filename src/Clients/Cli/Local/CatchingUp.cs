@@ -41,9 +41,6 @@ internal sealed class CatchingUp(TimeProvider time, Func<string, CancellationTok
             if (status is { Ready: true } && LaggingPeer(status) is null && (status.Silo is "up" or "none"))
                 return null;
             if (status?.Removed == true) return Reason(node, status);
-            if (status is { Silo: null })
-                return $"{node} runs the first release, which cannot serve beside this one: upgrade all nodes at the "
-                    + "same time, with 'kv restart'";
             if (status is null && await IsConverting(node, cancellation)) since = time.GetTimestamp();
             if (status?.Nodes.Max(n => n.Lag) is { } lag && lag < least)
                 (least, since) = (lag, time.GetTimestamp());

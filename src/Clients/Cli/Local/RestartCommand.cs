@@ -6,9 +6,6 @@ namespace OrleansKv.Cli.Local;
 /// <summary>'restart': all nodes at the same time, or one after another while the others serve.</summary>
 internal sealed class RestartCommand(Terminal terminal, Home home, bool json)
 {
-    /// <summary>The lowest feature level that running nodes need for a rolling restart into this release.</summary>
-    private const int SharedLevel = 6;
-
     /// <summary>
     /// How long the first restarted node runs before the last one stops. Nodes keep a busy key's older operation ids
     /// only in memory, and a retry needs those of the 6 s before its first attempt (rule R70).
@@ -78,15 +75,15 @@ internal sealed class RestartCommand(Terminal terminal, Home home, bool json)
                 + $"serve while one restarts. Start it with 'kv server start {node}', or restart all nodes at the "
                 + "same time with 'kv restart'.");
         }
-        foreach (var node in nodes)
-            if (await cluster.CatchingUp.WaitAsync(node, cancellation) is { } problem)
-                throw new CliException(ExitCode.NotReady, $"{problem}. No node was restarted.");
         if (nodes.Count > 1 && await cluster.ReportAsync(nodes[0], cancellation) is
-            { Status.FeatureLevel: null or < SharedLevel })
+            { Status.FeatureLevel: null or < StatusVoters.OldestLevel })
             throw new CliException(
                 ExitCode.NotReady,
                 "Some nodes run a release before 2.0, which cannot serve beside this one. No node was restarted: "
                 + "upgrade all nodes at the same time with 'kv restart'.");
+        foreach (var node in nodes)
+            if (await cluster.CatchingUp.WaitAsync(node, cancellation) is { } problem)
+                throw new CliException(ExitCode.NotReady, $"{problem}. No node was restarted.");
     }
 
     /// <exception cref="CliException">The node did not come back: no other one may be stopped.</exception>

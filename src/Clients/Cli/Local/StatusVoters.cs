@@ -3,13 +3,20 @@ namespace OrleansKv.Cli.Local;
 /// <summary>Which of the nodes in a cluster file belong to the cluster, according to a status.</summary>
 internal static class StatusVoters
 {
+    /// <summary>The lowest feature level at which a node of this release serves.</summary>
+    public const int OldestLevel = 6;
+
+    /// <summary>Whether the node that sent this status serves with a release before 2.0.</summary>
+    public static bool RunsOlderRelease(this ClusterStatus status) =>
+        status is { Ready: true, FeatureLevel: < OldestLevel };
+
     /// <returns>The status with the latest configuration, of a ready node if possible; null if there is none.</returns>
     public static ClusterStatus? Newest(IEnumerable<ClusterStatus?> statuses) =>
         statuses.OfType<ClusterStatus>().MaxBy(status => (status.ConfigurationEpoch, status.Ready));
 
     /// <summary>
-    /// Whether the node votes, or will after the change in progress. Before a cluster is formed, and in older releases,
-    /// that holds for all nodes.
+    /// Whether the node votes, or will after the change in progress. Before a cluster is formed, that holds for all
+    /// nodes.
     /// </summary>
     public static bool HasMember(this ClusterStatus status, string node) =>
         status.Voters is not { } voters || voters.Contains(node) || status.Change?.To.Contains(node) == true;

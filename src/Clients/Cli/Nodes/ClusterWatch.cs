@@ -24,13 +24,10 @@ internal sealed class ClusterWatch(TimeProvider time, Connection connection) : I
 
     public ClusterStatus? Of(string node) => Answers.FirstOrDefault(status => status.Node == node);
 
-    /// <summary>
-    /// Whether a majority of a status's voters is known to have stored the end of their change. Releases before 1.0 do
-    /// not report that, but their nodes are ready only in the configuration of a majority.
-    /// </summary>
+    /// <summary>Whether a majority of a status's voters is known to have stored the end of their change.</summary>
     public bool IsConfirmed(ClusterStatus status) => Answers.Any(answer =>
         answer.Change is null && answer.ConfigurationEpoch >= status.ConfigurationEpoch
-        && (answer.Voters ?? []).SequenceEqual(status.Voters ?? []) && (answer.VotersConfirmed ?? answer.Ready));
+        && (answer.Voters ?? []).SequenceEqual(status.Voters ?? []) && answer.VotersConfirmed == true);
 
     /// <param name="name">Its letter or its host.</param>
     /// <exception cref="CliException">No node has this name.</exception>

@@ -67,6 +67,8 @@ internal sealed class NodeChangeRun(Terminal terminal, Connection connection, Ti
         await _cluster.PollAsync(cancellation);
         var change = asked.WithLetters(_cluster.NodeOf);
         var before = _cluster.Newest;
+        if (before?.RunsOlderRelease() == true)
+            throw CliException.Usage("The nodes run a release before 2.0: upgrade them, or use their own kv.");
         Check(change, before);
         var started = _own is null || before is null ? [] : await _own.StartAsync(change.Add, _cluster, cancellation);
         await StartAsync(change, started, cancellation);
@@ -114,13 +116,10 @@ internal sealed class NodeChangeRun(Terminal terminal, Connection connection, Ti
         if (reply.Succeeded) return;
         var failure = StoreClient.FailureOf(reply);
 
-        // The new nodes must stay up if they may become voters. Release 0.8 reports an unknown outcome with a 409.
-        if (reply.Status >= 500 || UndecidedVoterChange.IsReportedBy(failure.Message))
+        // The new nodes must stay up if they may become voters.
+        if (reply.Status >= 500)
             throw new CliException(ExitCode.Unknown, $"{failure.Message} {MayContinue}");
         if (started.Count > 0) await _own!.StopAsync(started, isUnused: true);
-        if (change.Replace is null && _cluster.Answers.Any(status => status is { Ready: true, Voters: null }))
-            throw CliException.Usage(
-                "Some nodes run an older release, which cannot add or remove nodes: finish the upgrade first.");
         throw _cluster.Newest?.ChangeText() is { } other && !change.IsCancel
             ? CliException.Usage($"{failure.Message} {other}; 'kv node cancel' cancels that.")
             : failure;

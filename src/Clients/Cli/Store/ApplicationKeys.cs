@@ -6,15 +6,11 @@ namespace OrleansKv.Cli.Store;
 /// <summary>Lists the applications of a cluster, which are its named, separate sets of keys.</summary>
 internal sealed class ApplicationKeys(StoreClient client, ServerChoice servers)
 {
-    /// <summary>
-    /// Returns the names of the applications that have keys; none if the nodes are too old to support applications.
-    /// </summary>
+    /// <summary>Returns the names of the applications that have keys.</summary>
     /// <param name="withHistories">Also those that have only the histories of deleted keys.</param>
     public async Task<IReadOnlyList<string>> NamesAsync(CancellationToken cancellation, bool withHistories = false)
     {
-        var reply = await client.SendAsync(servers, new(HttpMethod.Get, "/_/apps"), cancellation);
-        if (reply.Status == 404) return [];
-        if (!reply.Succeeded) throw StoreClient.FailureOf(reply);
+        var reply = await client.SendAndCheckAsync(servers, new(HttpMethod.Get, "/_/apps"), cancellation);
         using var answer = JsonDocument.Parse(reply.Body);
         var others = withHistories ? HistoryJson.ReadNames(answer.RootElement, "onlyHistories") : [];
         var names = HistoryJson.ReadNames(answer.RootElement, "applications").Concat(others);

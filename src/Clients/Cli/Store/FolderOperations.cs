@@ -86,7 +86,7 @@ internal sealed class FolderOperations(CommandContext context, ServerChoice serv
 
     private string NameOf(FolderEntry entry) => context.Terminal.OutputIsTerminal ? Print.Name(entry.Name) : entry.Name;
 
-    private async Task DeleteAsync(Func<FolderWalk, Task> delete)
+    private async Task DeleteAsync(Func<FolderPages, Task> delete)
     {
         await using var progress = new BulkProgress(context.Terminal, "deleted", 0);
         if (!context.Json) progress.Every(null, () => (_deleted, 0));
@@ -115,7 +115,7 @@ internal sealed class FolderOperations(CommandContext context, ServerChoice serv
         });
 
     /// <summary>Turns the exceptions of the .NET client into exit codes.</summary>
-    private async Task WalkAsync(Func<FolderWalk, Task> run)
+    private async Task WalkAsync(Func<FolderPages, Task> run)
     {
         try
         {
@@ -126,9 +126,9 @@ internal sealed class FolderOperations(CommandContext context, ServerChoice serv
                 return new RetryResult<KvReply>.Answered(reply);
             }));
         }
-        catch (Exception e) when (e is KeyValueException or NotSupportedException)
+        catch (KeyValueException e)
         {
-            var code = e is RequestRefusedException or NotSupportedException ? ExitCode.Usage
+            var code = e is RequestRefusedException ? ExitCode.Usage
                 : e is OutcomeUnknownException ? ExitCode.Unknown
                 : ExitCode.Unavailable;
             throw new CliException(code, e.Message);

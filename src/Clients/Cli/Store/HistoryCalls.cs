@@ -24,7 +24,7 @@ internal sealed class HistoryCalls(StoreClient client, ServerChoice servers)
     private static readonly TimeSpan WideningTimeout = TimeSpan.FromMinutes(10);
 
     public async Task<KeyHistory> ReadAsync(Key key, CancellationToken cancellation) =>
-        HistoryRequests.Read((await SendAsync(client, HistoryRequests.Get(key), cancellation)).Body);
+        HistoryRequests.Read((await client.SendAndCheckAsync(servers, HistoryRequests.Get(key), cancellation)).Body);
 
     /// <summary>Lists the keys that have a value or a history, page by page and without their values.</summary>
     public async IAsyncEnumerable<ListedHistory[]> PagesAsync(
@@ -33,7 +33,7 @@ internal sealed class HistoryCalls(StoreClient client, ServerChoice servers)
         for (var cursor = ""; cursor is not null;)
         {
             var target = $"/_/histories?prefix={Uri.EscapeDataString(prefix)}&limit={Limits.PageKeys}&cursor={cursor}";
-            var reply = await SendAsync(client, new(HttpMethod.Get, target), cancellation);
+            var reply = await client.SendAndCheckAsync(servers, new(HttpMethod.Get, target), cancellation);
             using var page = JsonDocument.Parse(reply.Body);
             cursor = ValueJson.Text(page.RootElement, "cursor");
             yield return
@@ -55,7 +55,7 @@ internal sealed class HistoryCalls(StoreClient client, ServerChoice servers)
                 var target = purge.IsPrefix
                     ? $"/_/histories?{(text == "" ? "all" : $"prefix={text}")}&cursor={cursor}"
                     : $"/_/history?name={text}";
-                var reply = await SendAsync(client, Change(HttpMethod.Delete, target), cancellation);
+                var reply = await client.SendAndCheckAsync(servers, Change(HttpMethod.Delete, target), cancellation);
                 using var step = JsonDocument.Parse(reply.Body);
                 report.Add(step.RootElement);
                 cursor = ValueJson.Text(step.RootElement, "cursor");
@@ -69,15 +69,10 @@ internal sealed class HistoryCalls(StoreClient client, ServerChoice servers)
         }
     }
 
-    /// <returns>
-    /// The policies; null if the node is too old to support them. Such a node answers 404, or 403 unless the token is
-    /// an admin's.
-    /// </returns>
-    public async Task<IReadOnlyList<HistoryPolicy>?> PoliciesAsync(CancellationToken cancellation)
+    public async Task<IReadOnlyList<HistoryPolicy>> PoliciesAsync(CancellationToken cancellation)
     {
-        var reply = await client.SendAsync(servers, new(HttpMethod.Get, Policies), cancellation);
-        if (reply.Status is 403 or 404) return null;
-        using var answer = JsonDocument.Parse(reply.Succeeded ? reply.Body : throw StoreClient.FailureOf(reply));
+        var reply = await client.SendAndCheckAsync(servers, new(HttpMethod.Get, Policies), cancellation);
+        using var answer = JsonDocument.Parse(reply.Body);
         return [.. answer.RootElement.GetProperty("policies").EnumerateArray().Select(HistoryJson.ReadPolicy)];
     }
 
@@ -103,7 +98,7 @@ internal sealed class HistoryCalls(StoreClient client, ServerChoice servers)
         using var patient = client.WithAttemptsOf(PolicyTimeout);
         try
         {
-            await SendAsync(patient, request, cancellation);
+            await patient.SendAndCheckAsync(servers, request, cancellation);
         }
         catch (CliException e) when (e.Code == ExitCode.Unknown && !client.HasTimeout)
         {
@@ -119,7 +114,7 @@ internal sealed class HistoryCalls(StoreClient client, ServerChoice servers)
     {
         try
         {
-            var working = (await SendAsync(client, new(HttpMethod.Get, Policies), cancellation)).Server;
+            var working = (await client.SendAndCheckAsync(servers, new(HttpMethod.Get, Policies), cancellation)).Server;
             using var patient = client.WithAttemptsOf(WideningTimeout, WideningTimeout);
             var reply = await patient.SendAsync(new([working], Failover: false), request, cancellation);
             return reply.Succeeded || (reply.Status == 404 && request.Method == HttpMethod.Delete);
@@ -128,12 +123,5 @@ internal sealed class HistoryCalls(StoreClient client, ServerChoice servers)
         {
             return false;
         }
-    }
-
-    private async Task<KvReply> SendAsync(StoreClient through, KvRequest request, CancellationToken cancellation)
-    {
-        var reply = await through.SendAsync(servers, request, cancellation);
-        if (HistoryRequests.IsUnknown(reply)) throw CliException.Usage(HistoryJson.Unsupported);
-        return reply.Succeeded ? reply : throw StoreClient.FailureOf(reply);
     }
 }

@@ -112,7 +112,7 @@ internal sealed class HistoryOperations(CommandContext context, ServerChoice ser
 
     public async Task ListPoliciesAsync(CancellationToken cancellation)
     {
-        var policies = await _calls.PoliciesAsync(cancellation) ?? throw CliException.Usage(HistoryJson.Unsupported);
+        var policies = await _calls.PoliciesAsync(cancellation);
         foreach (var policy in policies) Show(policy);
         if (policies.Count == 0 && !context.Json)
             context.Terminal.Error.WriteLine("There are no history policies: 'kv history keep' sets one.");
@@ -191,7 +191,7 @@ internal sealed class HistoryOperations(CommandContext context, ServerChoice ser
     /// </returns>
     private async Task<string?> LossAsync(HistoryPolicy policy, CancellationToken cancellation)
     {
-        var policies = PolicyTable.Of(await _calls.PoliciesAsync(cancellation) ?? []);
+        var policies = PolicyTable.Of(await _calls.PoliciesAsync(cancellation));
         return policies.Covering(policy.Application, policy.Prefix) is { } present && present.KeepsMoreThan(policy)
             ? $"This shortens the history of {Print.Name(policy.Prefix + "*")} and deletes the excess. "
                 + $"Previous policy: {TextOf(present)}."

@@ -34,7 +34,7 @@ internal sealed class RevertOperation(CommandContext context, ServerChoice serve
             throw CliException.Usage($"--before is in the future: it is now {TimeArguments.Text(_began)}.");
         if (command.To is null)
         {
-            var all = await _calls.PoliciesAsync(cancellation) ?? throw CliException.Usage(HistoryJson.Unsupported);
+            var all = await _calls.PoliciesAsync(cancellation);
             _policies = [.. all.Where(policy => policy.Application == context.Client.Access.Application)];
         }
         await (command.IsPrefix ? RevertPrefixAsync(cancellation) : RevertKeyAsync(cancellation));

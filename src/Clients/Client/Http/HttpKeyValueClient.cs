@@ -205,7 +205,7 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IFolder
         return kept with { Value = new(stored, Value.Json) };
     }
 
-    FolderWalk IFolderClient.NewWalk() => new HttpFolders((request, stop) => SendAsync("folder", request, null, stop));
+    FolderPages IFolderClient.Folders => new HttpFolders((request, stop) => SendAsync("folder", request, null, stop));
 
     private static OrleansKvHttpOptions OptionsOf(string connectionString)
     {

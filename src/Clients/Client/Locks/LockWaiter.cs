@@ -218,17 +218,12 @@ internal sealed class LockWaiter(IKeyValueClient client, LockKeys keys, LockOpti
     /// <returns>The key of the previous waiter, or the holder key if there is none.</returns>
     private async Task<string> FindAheadAsync(CancellationToken stop)
     {
-        try
-        {
-            var before = new KeyRange { Prefix = keys.Queue, To = _place, Descending = true };
-            var entries = client.ListRangeAsync(before, values: false, limit: 1, stop);
-            var last = await Detached.RunAsync(() => entries.FirstOrDefaultAsync(stop).AsTask()).ConfigureAwait(false);
-            if (last is null || keys.IsWaiterKey(last.Key)) return last?.Key ?? keys.Holder;
-        }
-        catch (NotSupportedException)
-        {
-            // The node is too old for range queries, so list the whole queue.
-        }
+        var before = new KeyRange { Prefix = keys.Queue, To = _place, Descending = true };
+        var entries = client.ListRangeAsync(before, values: false, limit: 1, stop);
+        var last = await Detached.RunAsync(() => entries.FirstOrDefaultAsync(stop).AsTask()).ConfigureAwait(false);
+        if (last is null || keys.IsWaiterKey(last.Key)) return last?.Key ?? keys.Holder;
+
+        // Another key lies among the waiters' keys, so search the whole queue.
         var ahead = keys.Holder;
         await foreach (var entry in client.ListAsync(keys.Queue, values: false, stop).ConfigureAwait(false))
         {

@@ -14,17 +14,10 @@ internal static class HistoryRequests
         return request with { PathAndQuery = KeyAddress.With(request.PathAndQuery, $"rev={revision}") };
     }
 
-    /// <summary>
-    /// Whether the reply says that the node has no such endpoint. Only admins get this 404; others get 403.
-    /// </summary>
-    public static bool IsUnknown(KvReply reply) => reply.Status == 404 && ProblemText.TypeOf(reply.Body) == "reserved";
-
-    /// <exception cref="NotSupportedException">The node keeps no histories.</exception>
     /// <inheritdoc cref="ReplyMap.Body" path="/exception"/>
     public static KeyHistory Read(RetryResult<KvReply> ended)
     {
         var reply = ended is RetryResult<KvReply>.Answered(var answer, _) ? answer : null;
-        if (reply is not null && IsUnknown(reply)) throw new NotSupportedException(HistoryJson.Unsupported);
         return Read(ReplyMap.Body(ended)) with { StoreTime = reply?.StoreTime };
     }
 

@@ -4,20 +4,16 @@ using OrleansKv.Client.Retrying;
 namespace OrleansKv.Client;
 
 /// <summary>
-/// Lists or deletes a folder page by page with GET /_/folder or POST /_/delete, for the client and kv. Once it meets an
-/// older node without these endpoints, it falls back to key listings and batches.
+/// Lists or deletes a folder page by page with GET /_/folder or POST /_/delete, for the client and kv.
 /// </summary>
-internal sealed class HttpFolders(Func<KvRequest, CancellationToken, Task<RetryResult<KvReply>>> send) : FolderWalk
+internal sealed class HttpFolders(Func<KvRequest, CancellationToken, Task<RetryResult<KvReply>>> send) : FolderPages
 {
-    private bool _hasOlderNode;
-
     public override async Task<(IReadOnlyList<FolderEntry> Entries, string? Cursor)> ReadAsync(
         FolderQuery query, string? cursor, int limit, CancellationToken cancellation)
     {
         var target = $"/_/folder?cursor={cursor}&limit={limit}&sizes={query.Sizes}" + And("prefix", query.Prefix)
             + And("separator", $"{query.Separator}") + And("contains", query.Contains);
-        if (await TrySendAsync(new(HttpMethod.Get, target), cancellation).ConfigureAwait(false) is not { } ended)
-            return await base.ReadAsync(query, cursor, limit, cancellation).ConfigureAwait(false);
+        var ended = await send(new(HttpMethod.Get, target), cancellation).ConfigureAwait(false);
         using var page = JsonDocument.Parse(ReplyMap.Body(ended));
         var entries = page.RootElement.GetProperty("entries"u8).EnumerateArray();
         return ([.. entries.Select(FolderEntry.Read)], ValueJson.Text(page.RootElement, "cursor"));
@@ -28,17 +24,12 @@ internal sealed class HttpFolders(Func<KvRequest, CancellationToken, Task<RetryR
     {
         var keys = And("prefix", range.Prefix) + And("from", range.From) + And("to", range.To);
         var request = KvRequest.Command(HttpMethod.Post, $"/_/delete?cursor={cursor}{keys}");
-        if (await TrySendAsync(request, cancellation).ConfigureAwait(false) is not { } ended)
-            return await base.DeleteAsync(range, cursor, cancellation).ConfigureAwait(false);
+        var ended = await send(request, cancellation).ConfigureAwait(false);
         if (ended is not RetryResult<KvReply>.Answered({ Succeeded: true } reply, _))
             return (0, cursor, ReplyMap.Write(ended, OperationTable.Delete));
         using var step = JsonDocument.Parse(reply.Body);
         return (step.RootElement.GetProperty("deleted"u8).GetInt32(), ValueJson.Text(step.RootElement, "cursor"), null);
     }
-
-    protected override async Task<(FolderEntry[] Keys, string? Next)> ListAsync(
-        ListQuery query, bool sizes, CancellationToken cancellation) => FolderCalls.KeysOf(KeyListing.Read(
-            query, ReplyMap.Body(await send(KeyListing.Page(query, sizes), cancellation).ConfigureAwait(false))));
 
     protected override async Task<WriteResult[]> SendDeletesAsync(string[] keys, CancellationToken cancellation)
     {
@@ -49,17 +40,4 @@ internal sealed class HttpFolders(Func<KvRequest, CancellationToken, Task<RetryR
 
     private static string And(string name, string? value) =>
         string.IsNullOrEmpty(value) ? "" : $"&{name}={Uri.EscapeDataString(value)}";
-
-    /// <summary>
-    /// Sends a request to an endpoint that older nodes lack. Those answer 404 to admins and 403 to others, so both
-    /// trigger the fallback. If access is really denied, the fallback is refused too.
-    /// </summary>
-    /// <returns>Null if the node may not know the path.</returns>
-    private async Task<RetryResult<KvReply>?> TrySendAsync(KvRequest request, CancellationToken cancellation)
-    {
-        if (_hasOlderNode) return null;
-        var ended = await send(request, cancellation).ConfigureAwait(false);
-        _hasOlderNode = ended is RetryResult<KvReply>.Answered({ Status: 403 or 404 }, _);
-        return _hasOlderNode ? null : ended;
-    }
 }

@@ -7,9 +7,7 @@ namespace OrleansKv.Client;
 /// <summary>The requests and answers of GET /_/keys.</summary>
 internal static class KeyListing
 {
-    public const string NoRanges =
-        "The node runs an older version, which lists keys by prefix only: upgrade it to use bounds, reverse order, "
-        + "count and take.";
+    public const string NoRanges = "The node has ignored the range of a listing: upgrade it to 2.0.";
 
     public static KvRequest Page(ListQuery query, bool values = false) => new(
         HttpMethod.Get,
@@ -46,8 +44,8 @@ internal static class KeyListing
         ValueJson.ExpiryOf(e));
 
     /// <summary>
-    /// Whether the node understood the whole query. Older nodes silently ignore range parameters, and can be recognized
-    /// because they send no count.
+    /// Whether the node understood the whole query, which it confirms with a count. If it had ignored the bounds, a
+    /// take would delete the wrong key.
     /// </summary>
     public static bool Answers(ListQuery query, JsonElement page) =>
         query.IsPlain || page.TryGetProperty("count"u8, out _);

@@ -17,7 +17,7 @@ namespace OrleansKv.Client;
 /// </remarks>
 internal static class AnswerOrigin
 {
-    /// <summary>The header that identifies a response without a body as a node's. Older nodes do not send it.</summary>
+    /// <summary>The header that identifies a response without a body as a node's.</summary>
     private const string Mark = "Served-By";
 
     private const string Store = "OrleansKv";
@@ -34,8 +34,8 @@ internal static class AnswerOrigin
     };
 
     /// <summary>
-    /// Whether an unrecognized response may still be from a node, so that a probe request must decide. It could come
-    /// from an older node, or be a value whose headers a proxy has replaced.
+    /// Whether an unrecognized response may still be from a node, so that a probe request must decide. A proxy may
+    /// have dropped or replaced the headers that identify it.
     /// </summary>
     public static bool MayHave(KvRequest request, KvReply reply) => reply switch
     {

@@ -31,7 +31,7 @@ internal abstract record WatchStep
     public sealed record Rejected(KvReply Reply) : WatchStep;
 
     /// <summary>
-    /// The server is too old to watch histories. A cluster with such a node keeps no histories at all.
+    /// The server has not confirmed the request for histories, so the watch would silently skip revisions.
     /// </summary>
     public sealed record Unsupported : WatchStep;
 }

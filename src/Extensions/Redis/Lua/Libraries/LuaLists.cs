@@ -19,7 +19,7 @@ internal static class LuaLists
         ["remove"] = Returning(Remove),
         ["setn"] = Returning(call => throw call.Error("'setn' is obsolete")),
         ["sort"] = Returning(call => new Quicksort(call).Sort(1, call.Table(0).Length)),
-        ["unpack"] = Returning(Unpack), // from Lua 5.2, as in release 0.4
+        ["unpack"] = Returning(Unpack), // from Lua 5.2
     };
 
     private static void Unpack(LuaCall call)

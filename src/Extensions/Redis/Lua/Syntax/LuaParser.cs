@@ -6,7 +6,7 @@ namespace OrleansKv.Redis.Lua;
 
 /// <summary>
 /// Builds the syntax tree by recursive descent (reference manual 5.1, section 8). It also accepts goto, empty
-/// statements and a break in the middle of a block, from Lua 5.2, because release 0.4 did.
+/// statements and a break in the middle of a block, from Lua 5.2.
 /// </summary>
 internal sealed class LuaParser
 {
