@@ -10,9 +10,10 @@ public sealed class KnobTests
 
     private static string[] Themes => [.. KnobRun.Themes.Keys.Where(Seeds.Includes)];
 
-    [Fact, Tier(2), Trait("Part", "aging")]
+    [SkippableFact, Tier(2), Trait("Part", "aging")]
     public void Every_theme_keeps_its_promises_with_tiny_knobs()
     {
+        Seeds.SkipUnlessSelected(Themes);
         var (first, count) = Seeds.Asked(usually: 1, inLongRuns: 30);
         // A seed draws the same knobs in every theme, so each theme gets other seeds unless one was asked for.
         var stride = Seeds.Number("KV_SEED") is null ? 1009 : 0;
@@ -23,7 +24,8 @@ public sealed class KnobTests
     [SoakFact, Trait("OnRequest", "soak")]
     public void Every_theme_keeps_its_promises_with_tiny_knobs_for_the_chosen_duration()
     {
-        if (Themes is not [_, ..] themes) return; // KV_THEME names a theme of the protocol's simulation
+        var themes = Themes;
+        Seeds.SkipUnlessSelected(themes);
         var end = Environment.TickCount64 + (Seeds.Number("KV_SOAK")!.Value * 60_000L);
         Demand(Enumerable.Range(Environment.TickCount & 0x3fffffff, 0x3fffffff)
             .TakeWhile(_ => Environment.TickCount64 < end)
@@ -55,11 +57,11 @@ public sealed class LastingFaultTests
 {
     public static TheoryData<string> Themes => [.. LastingFault.All.Keys];
 
-    [Theory, Tier(2), Trait("Part", "aging")]
+    [SkippableTheory, Tier(2), Trait("Part", "aging")]
     [MemberData(nameof(Themes))]
     public void The_other_nodes_serve_expire_and_erase_while_one(string theme)
     {
-        if (!Seeds.Includes(theme)) return;
+        Seeds.SkipUnlessSelected([theme]);
         var (first, count) = Seeds.Asked(usually: 1, inLongRuns: 20);
         for (var seed = first; seed < first + count; seed++)
             if (LastingFaultRun.CheckTheme(seed, theme) is { } broken)

@@ -6,12 +6,12 @@ public sealed class SafetyTests(Xunit.Abstractions.ITestOutputHelper output)
 {
     public static TheoryData<string?> ThemeNames => new([null, .. Themes.All.Keys.Order()]);
 
-    [Theory]
+    [SkippableTheory]
     [MemberData(nameof(ThemeNames))]
     public void Every_promise_is_kept_in_each_theme(string? theme) =>
         Search.OfProtocol().Run(theme, usually: 2, inLongRuns: 100);
 
-    [Theory, Tier(2)]
+    [SkippableTheory, Tier(2)]
     [InlineData("handovers", 10), InlineData("ring-clears", 10)]
     [InlineData(null, 1000), InlineData("system-keys", 200), InlineData(ValueChanges.Theme, 45)]
     public void Whatever_happens_every_promise_is_kept(string? theme, int seeds) =>

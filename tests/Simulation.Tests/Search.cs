@@ -43,12 +43,12 @@ internal sealed class Search(
         run => ended?.Invoke(((ShellRun)run).World));
 
     /// <summary>
-    /// A fixed number of seeds, or those asked for; it ends at the first violation. It runs none if KV_THEME names
-    /// another theme.
+    /// A fixed number of seeds, or those asked for; it ends at the first violation. It skips the test if KV_THEME
+    /// names another theme.
     /// </summary>
     public void Run(string? theme, int usually, int inLongRuns)
     {
-        if (!Seeds.Includes(theme)) return;
+        Seeds.SkipUnlessSelected([theme]);
         var (first, count) = Seeds.Asked(usually, inLongRuns);
         // The usual seeds share the machine with other tests.
         var threads = TestKit.Effort.Of(usually: 1, inLongRuns: Environment.ProcessorCount);
@@ -67,7 +67,7 @@ internal sealed class Search(
     public void Soak(IEnumerable<string?> themes)
     {
         string?[] drawn = [.. themes.Where(Seeds.Includes)];
-        if (drawn.Length == 0) return;
+        Seeds.SkipUnlessSelected(drawn);
         var minutes = Seeds.Number("KV_SOAK")!.Value;
         var (start, first) = (Environment.TickCount64, Environment.TickCount & 0x3fffffff);
         var (end, next) = (start + minutes * 60_000L, start + Pace);
@@ -127,6 +127,11 @@ internal static class Seeds
 
     /// <summary>A few seeds that somebody asked for need not show all that the usual ones do.</summary>
     public static bool AreChosen => (Number("KV_SEED") ?? Number("KV_SEEDS")) is not null || Theme is not null;
+
+    /// <summary>Skips the test if KV_THEME selects none of its themes.</summary>
+    /// <remarks>The test must be a SkippableFact, a SkippableTheory or a SoakFact; any other would fail.</remarks>
+    public static void SkipUnlessSelected(IEnumerable<string?> themes) =>
+        Skip.IfNot(themes.Any(Includes), $"KV_THEME selects the theme '{Theme}'.");
 
     /// <exception cref="InvalidOperationException">KV_THEME names no theme, so nothing would run.</exception>
     public static bool Includes(string? theme) =>

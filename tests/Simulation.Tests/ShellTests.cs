@@ -11,17 +11,17 @@ public sealed class ShellTests
 
     public static TheoryData<string> Scenarios => [.. VoterChangeScenarios.All.Keys];
 
-    [Fact]
+    [SkippableFact]
     public void Whole_hosts_keep_every_promise_whatever_happens() =>
         Search.OfHosts().Run(null, usually: 8, inLongRuns: 8);
 
-    [Theory]
+    [SkippableTheory]
     [MemberData(nameof(Themes))]
     public void Whole_hosts_keep_every_promise_in_a_seed_of_each_theme(string theme) =>
         Search.OfHosts().Run(theme, usually: 1, inLongRuns: 1);
 
     /// <summary>One seed has too few expiries to reach every path that carries them.</summary>
-    [Theory]
+    [SkippableTheory]
     [InlineData("leases", 2), InlineData("overdue", 4), InlineData("transaction-leases", 2)]
     public void Values_expire_on_time_in_the_theme(string theme, int seeds) =>
         Search.OfHosts().Run(theme, usually: seeds, inLongRuns: seeds);

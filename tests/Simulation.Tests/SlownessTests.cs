@@ -9,11 +9,11 @@ public sealed class SlownessTests
 
     public static TheoryData<string> Scenarios => [.. ColdKeyScenarios.All.Keys];
 
-    [Theory, Tier(2), Trait("Part", "aging")]
+    [SkippableTheory, Tier(2), Trait("Part", "aging")]
     [MemberData(nameof(Themes))]
     public void Healthy_nodes_serve_without_delay_and_keys_move_only_when_that_helps(string theme)
     {
-        if (!Seeds.Includes(theme)) return;
+        Seeds.SkipUnlessSelected([theme]);
         var (first, count) = Seeds.Asked(usually: 1, inLongRuns: 20);
         for (var seed = first; seed < first + count; seed++)
             if (SlowNodeRun.CheckTheme(seed, theme) is { } broken)

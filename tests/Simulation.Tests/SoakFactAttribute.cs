@@ -1,6 +1,9 @@
+using Xunit.Sdk;
+
 namespace OrleansKv.Simulation;
 
 /// <summary>A search that runs for as long as KV_SOAK says, and is skipped without it.</summary>
+[XunitTestCaseDiscoverer("Xunit.Sdk.SkippableFactDiscoverer", "Xunit.SkippableFact")]
 public sealed class SoakFactAttribute : TestKit.TierFactAttribute
 {
     public SoakFactAttribute() : base(3) =>

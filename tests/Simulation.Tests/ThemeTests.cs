@@ -9,7 +9,7 @@ namespace OrleansKv.Simulation;
 [Tier(2)]
 public sealed class ThemeTests
 {
-    [Fact, Trait("Part", "hosts")]
+    [SkippableFact, Trait("Part", "hosts")]
     public void Whole_hosts_keep_every_promise_whatever_happens()
     {
         var (known, all) = (0, 0);
@@ -18,7 +18,7 @@ public sealed class ThemeTests
         Demand(known >= all / 3 && known <= all - (all / 100), $"{known} of {all} operations have a known end");
     }
 
-    [Theory, Trait("Part", "hosts")]
+    [SkippableTheory, Trait("Part", "hosts")]
     [InlineData("lossy", 2, 20), InlineData("impostors", 2, 20), InlineData("deletes", 2, 20)]
     [InlineData("missed", 2, 20), InlineData("backward", 2, 20), InlineData("damaged", 10, 500)]
     [InlineData("floors", 10, 300), InlineData("system-keys", 10, 300), InlineData("clocks", 25, 1000)]
@@ -29,7 +29,7 @@ public sealed class ThemeTests
     public void Whole_hosts_keep_every_promise_in_the_theme(string theme, int usually, int inLongRuns) =>
         Search.OfHosts().Run(theme, usually, inLongRuns);
 
-    [Fact, Trait("Part", "hosts")]
+    [SkippableFact, Trait("Part", "hosts")]
     public void A_node_that_returns_with_stranded_writes_destroys_nothing()
     {
         var stranded = new List<int>();
@@ -39,7 +39,7 @@ public sealed class ThemeTests
     }
 
     /// <summary>Although its owner fails, and the key forgets its id (rules R60 and R68 to R70).</summary>
-    [Theory, Trait("Part", "owners")]
+    [SkippableTheory, Trait("Part", "owners")]
     [InlineData("repeats", 10), InlineData("owners", 8)]
     [InlineData("repeats-and-steps", 4)]
     [InlineData("owners-and-clocks", 3), InlineData("owners-and-clears", 3), InlineData("owners-and-erasing", 3)]
@@ -47,7 +47,7 @@ public sealed class ThemeTests
         Search.OfHosts().Run(theme, seeds, inLongRuns: 500);
 
     /// <summary>Beside majority reads, with two activations of a key, and with views that disagree.</summary>
-    [Theory, Trait("Part", "owners")]
+    [SkippableTheory, Trait("Part", "owners")]
     [InlineData("grains", 12), InlineData("grains-and-clears", 3), InlineData("grains-and-changes", 2)]
     public void Gets_through_grains_are_linearizable(string theme, int seeds)
     {
@@ -56,7 +56,7 @@ public sealed class ThemeTests
         Demand(answered > 0, $"grains were asked for {answered} gets");
     }
 
-    [Theory, Trait("Part", "voters")]
+    [SkippableTheory, Trait("Part", "voters")]
     [InlineData("upgrade", 8), InlineData("upgrade-and-nodes", 4)]
     public void Whole_hosts_keep_every_promise_while_they_raise_their_level(string theme, int seeds)
     {
@@ -67,7 +67,7 @@ public sealed class ThemeTests
     }
 
     /// <summary>Each disk may be lost in turn, under load and in trouble, and the old ones come back.</summary>
-    [Fact, Trait("Part", "voters")]
+    [SkippableFact, Trait("Part", "voters")]
     public void Whole_hosts_keep_every_promise_while_disks_are_replaced()
     {
         var (replaced, back) = (0, 0);
@@ -77,7 +77,7 @@ public sealed class ThemeTests
     }
 
     /// <remarks>Rules R172 and R173.</remarks>
-    [Theory, Trait("Part", "voters")]
+    [SkippableTheory, Trait("Part", "voters")]
     [InlineData("old-disks"), InlineData("copied-folders")]
     public void An_old_disk_or_a_diverged_copy_changes_no_voter(string theme)
     {
@@ -88,7 +88,7 @@ public sealed class ThemeTests
     }
 
     /// <remarks>Rules R41 and R174.</remarks>
-    [Fact, Trait("Part", "voters")]
+    [SkippableFact, Trait("Part", "voters")]
     public void An_operator_who_follows_the_messages_restores_service()
     {
         var edits = 0;
@@ -97,7 +97,7 @@ public sealed class ThemeTests
     }
 
     /// <remarks>Rules R186 and R187.</remarks>
-    [Fact, Trait("Part", "voters")]
+    [SkippableFact, Trait("Part", "voters")]
     public void An_operator_who_mixes_up_the_folders_of_two_voters_loses_nothing()
     {
         var refusals = 0;
@@ -107,7 +107,7 @@ public sealed class ThemeTests
     }
 
     /// <summary>One to five voters among up to eight nodes (rules R71 to R78).</summary>
-    [Theory, Trait("Part", "voters")]
+    [SkippableTheory, Trait("Part", "voters")]
     [InlineData("changes", 16), InlineData("new-keys-changes", 2)]
     public void Whole_hosts_keep_every_promise_while_voters_are_changed(string theme, int seeds)
     {
@@ -117,7 +117,7 @@ public sealed class ThemeTests
     }
 
     /// <summary>Most new keys need no prepare (rule R56).</summary>
-    [Theory, Trait("Part", "new-keys")]
+    [SkippableTheory, Trait("Part", "new-keys")]
     [InlineData("new-keys", 12), InlineData("new-keys-replaced", 6)]
     public void Whole_hosts_keep_every_promise_of_keys_that_are_created_and_erased_again(string theme, int seeds)
     {
@@ -127,7 +127,7 @@ public sealed class ThemeTests
     }
 
     /// <remarks>Rules R79 to R85.</remarks>
-    [Theory, Trait("Part", "backups")]
+    [SkippableTheory, Trait("Part", "backups")]
     [InlineData("backups", 3), InlineData("cleared-backups", 6), InlineData("transaction-backups", 2)]
     [InlineData("changing-backups", 5), InlineData("replaced-backups", 6)]
     public void Every_backup_is_one_instant(string theme, int seeds)
@@ -141,7 +141,7 @@ public sealed class ThemeTests
         Demand(disputed > 0, $"{complete} backups were checked; the snapshots of {disputed} disagreed");
     }
 
-    [Theory, Trait("Part", "transactions")]
+    [SkippableTheory, Trait("Part", "transactions")]
     [InlineData("transactions", 10), InlineData("transactions-and-clears", 5), InlineData("transactions-and-nodes", 3)]
     [InlineData("transaction-leases", 3)]
     public void Transactions_are_strictly_serializable(string theme, int seeds)
