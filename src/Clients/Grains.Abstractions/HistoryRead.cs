@@ -25,17 +25,13 @@ public sealed class HistoryRead : IBudgetedAnswer
     void IBudgetedAnswer.Attach(AnswerEnd end) => End = end;
 
     /// <summary>Converts a history into the form that is sent.</summary>
-    public static HistoryRead From(KeyHistory history)
+    internal static HistoryRead From(KeyHistory history) => new()
     {
-        ArgumentNullException.ThrowIfNull(history);
-        return new()
-        {
-            Revisions = [.. history.Revisions.Select(RevisionRead.From)],
-            Cut = history.Cut,
-            Bytes = history.Bytes,
-            StoreTime = history.StoreTime,
-        };
-    }
+        Revisions = [.. history.Revisions.Select(RevisionRead.From)],
+        Cut = history.Cut,
+        Bytes = history.Bytes,
+        StoreTime = history.StoreTime,
+    };
 
     /// <summary>Returns the history that was read.</summary>
     /// <exception cref="StoreUnavailableException">No majority answered in time.</exception>

@@ -84,7 +84,7 @@ public sealed class KeyChange
     };
 
     /// <summary>Converts a change into the form that is sent.</summary>
-    public static KeyChange From(Change change) => new()
+    internal static KeyChange From(Change change) => new()
     {
         IdHigh = change.Id.High,
         IdLow = change.Id.Low,
@@ -106,7 +106,7 @@ public sealed class KeyChange
     /// <exception cref="ArgumentException">
     /// A client sent a change that is not valid.
     /// </exception>
-    public Change ToChange()
+    internal Change ToChange()
     {
         if (Value?.Length > Limits.ValueBytes)
             throw new ArgumentException($"The value is longer than {Limits.ValueBytes} bytes.");

@@ -32,7 +32,7 @@ public sealed class KeyPage : IBudgetedAnswer
     void IBudgetedAnswer.Attach(AnswerEnd end) => End = end;
 
     /// <summary>Converts a page into the form that is sent.</summary>
-    public static KeyPage From(ListResult result, bool withValues) => new()
+    internal static KeyPage From(ListResult result, bool withValues) => new()
     {
         Keys = [.. result.Keys.Select(k => k.Key.Text)],
         Entries = [.. result.Keys.Select(k => Entry(k.Entry, withValues))],

@@ -48,7 +48,7 @@ public sealed class KeyRead : IBudgetedAnswer
     void IBudgetedAnswer.Attach(AnswerEnd end) => End = end;
 
     /// <summary>Converts a result into the form that is sent.</summary>
-    public static KeyRead From(ReadResult result) => result switch
+    internal static KeyRead From(ReadResult result) => result switch
     {
         ReadResult.Found m => new()
         {

@@ -46,7 +46,7 @@ public sealed class KeyWatch
 
     /// <summary>Converts this request to the query that the node's store takes.</summary>
     /// <param name="heartbeat">The idle time in milliseconds after which a new resume token is sent.</param>
-    public WatchQuery ToQuery(int heartbeat) => new(Prefix, Token, Snapshot, heartbeat)
+    internal WatchQuery ToQuery(int heartbeat) => new(Prefix, Token, Snapshot, heartbeat)
     {
         History = History,
         SkipRenewals = SkipRenewals,
@@ -120,7 +120,7 @@ public sealed class KeyEvent
     [Id(9)] public DateTimeOffset? Time { get; init; }
 
     /// <summary>Converts an event into the form that is sent.</summary>
-    public static KeyEvent From(WatchEvent e, bool withValues) => new()
+    internal static KeyEvent From(WatchEvent e, bool withValues) => new()
     {
         Kind = e.Kind,
         Token = e.Token,

@@ -68,7 +68,7 @@ public sealed class KeyWrite
     [Id(8)] internal bool IsOverloaded { get; init; }
 
     /// <summary>Converts a result into the form that is sent.</summary>
-    public static KeyWrite From(WriteResult result)
+    internal static KeyWrite From(WriteResult result)
     {
         if (result is WriteResult.Committed m)
             return new()

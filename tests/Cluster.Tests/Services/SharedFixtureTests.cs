@@ -1,7 +1,7 @@
 using System.Text.Json;
-using Microsoft.Extensions.Options;
+using Microsoft.Extensions.Caching.Distributed;
+using Microsoft.Extensions.DependencyInjection;
 using OrleansKv.Client;
-using OrleansKv.Client.Caching;
 using OrleansKv.Cluster.Tests.Support;
 using OrleansKv.TestingHost;
 
@@ -89,8 +89,9 @@ public sealed class SharedFixtureTests(SharedFixtureTests.Fixture fixture, SiloC
     [Fact]
     public async Task Writes_and_a_sliding_cache_entry_outlast_jumps_of_the_time()
     {
-        var patient = Options.Create(new OrleansKvCacheOptions { Deadline = TimeSpan.FromMinutes(1) });
-        var cache = new OrleansKvCache(_cluster.Client, patient, TimeProvider.System);
+        await using var services = new ServiceCollection().AddSingleton(_cluster.Client)
+            .AddOrleansKvDistributedCache(o => o.Deadline = TimeSpan.FromMinutes(1)).BuildServiceProvider();
+        var cache = services.GetRequiredService<IDistributedCache>();
         await cache.SetAsync(_key, [1], new() { SlidingExpiration = Hour });
         const int Jumps = 4;
         var unknown = 0;

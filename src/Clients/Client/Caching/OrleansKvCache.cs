@@ -11,7 +11,7 @@ namespace OrleansKv.Client.Caching;
 /// immediately while the store is known to be unavailable.
 /// </summary>
 /// <exception cref="KeyValueException">The store did not complete the call within the deadline.</exception>
-public sealed class OrleansKvCache : IBufferDistributedCache
+internal sealed class OrleansKvCache : IBufferDistributedCache
 {
     /// <summary>
     /// The largest clock difference from the store at which an entry's absolute expiry is not corrected.
@@ -109,7 +109,7 @@ public sealed class OrleansKvCache : IBufferDistributedCache
     /// Creates the cache from a host's services. The circuit breaker uses real time, because an application's fake
     /// clock could keep it open forever.
     /// </summary>
-    internal static OrleansKvCache Create(
+    public static OrleansKvCache Create(
         IServiceProvider services, IKeyValueClient client, IOptions<OrleansKvCacheOptions> options) =>
         new(client, options, services.GetService<TimeProvider>() ?? RealClock.Time, circuitTime: RealClock.Time);
 
