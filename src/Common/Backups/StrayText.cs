@@ -28,7 +28,10 @@ internal static class StrayText
     {
         if (head.IndexOfAny(Binary) is not (>= 0 and var end)) return 0;
         if (head[end..] is [0x1F, 0x8B, ..]) return end;
-        return head[..end].EndsWith(BackupHeader.Magic) ? end - BackupHeader.Magic.Length : 0;
+
+        // The version follows the signature. Its first byte may pass for text: 7 is the bell character.
+        var start = head[..end].LastIndexOf(BackupHeader.Magic);
+        return start >= 0 && end - start <= BackupHeader.Magic.Length + 1 ? start : 0;
     }
 
     /// <summary>Measures the stray text that follows a backup.</summary>
