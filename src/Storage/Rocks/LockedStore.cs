@@ -24,9 +24,6 @@ public sealed class LockedStore : IDisposable
     /// <summary>The identity and configuration of the folder's store; null if the folder has none.</summary>
     public StorePeek? Found { get; private set; }
 
-    /// <summary>Whether the store is from release 0.1, which <see cref="Open"/> converts irreversibly.</summary>
-    public bool NeedsConversion => Found is not null && !_isDatabase;
-
     /// <summary>Takes the exclusive lock of the folder, which is created if it does not exist.</summary>
     /// <exception cref="StoreException">
     /// The folder is in use or cannot be written, or its store cannot be read.

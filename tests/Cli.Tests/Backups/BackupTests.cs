@@ -147,21 +147,6 @@ public class BackupTests
     }
 
     [Fact]
-    public async Task Nodes_of_1_0_are_backed_up_with_a_token_that_may_only_read()
-    {
-        await using var cluster = await ApiCluster.StartAsync();
-        cluster.A.FeatureLevel = 5;
-        cluster.Fault = async context =>
-        {
-            if (context.Request.Path != "/_/restores") return false;
-            await Replies.ProblemAsync(context, 403, "Unknown endpoints need the role admin.");
-            return true;
-        };
-        await cluster.RunAsync("backup", cluster.PathOf("backup"));
-        Assert.True(File.Exists(cluster.PathOf("backup")));
-    }
-
-    [Fact]
     public async Task A_backup_says_if_no_node_gives_the_floor_of_deleted_keys()
     {
         await using var cluster = await ApiCluster.StartAsync();

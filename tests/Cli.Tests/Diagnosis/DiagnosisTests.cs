@@ -100,9 +100,6 @@ public class DiagnosisTests
             },
             "A has not met all.", "A new cluster is formed as soon as", true);
         Check(
-            a => a with { Ready = false, Problem = "A has no vote: kv node replace A", ClusterId = null },
-            "A has no vote", null, true); // as 0.4 says it
-        Check(
             a => a with { Ready = false, Problem = "reworded", ProblemCode = "no-vote", ClusterId = null },
             "Reworded", null, true);
         Check(a => a with { Problem = "the clock of B is 3 s ahead" }, "The clock of B is 3 s ahead.", null);

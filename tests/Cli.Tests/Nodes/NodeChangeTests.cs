@@ -13,7 +13,6 @@ public sealed class NodeChangeTests : IAsyncLifetime
     private ApiCluster _cluster = null!;
     private FakeTerminal _terminal = null!;
     private bool _isReady = true;
-    private int? _level;
     private string? _interruptedMethod;
 
     public async Task InitializeAsync()
@@ -24,12 +23,7 @@ public sealed class NodeChangeTests : IAsyncLifetime
         {
             if (context.Request.Method == _interruptedMethod) _terminal.Interrupts.Raise();
             context.Response.Headers["Served-By"] = "OrleansKv";
-            var status = _cluster.A.Status with
-            {
-                Ready = _isReady,
-                Voters = ["A", "B", "C", "D", "E"],
-                FeatureLevel = _level,
-            };
+            var status = _cluster.A.Status with { Ready = _isReady, Voters = ["A", "B", "C", "D", "E"] };
             if (context.Request.Method == "POST") context.Response.StatusCode = 204;
             else await context.Response.WriteAsJsonAsync(status);
             return true;
@@ -62,7 +56,7 @@ public sealed class NodeChangeTests : IAsyncLifetime
     [InlineData("node remove B"), InlineData("backup old.backup")]
     public async Task Nodes_of_an_older_release_are_refused(string command)
     {
-        _level = 5;
+        _cluster.A.FeatureLevel = 5;
         Assert.Equal(1, await _terminal.RunAsync(command.Split(' ')));
         Assert.Contains("a release before 2.0", $"{_terminal.Error}", StringComparison.Ordinal);
     }

@@ -73,15 +73,14 @@ public sealed class FolderTests : IAsyncLifetime
         var batches = 0;
         _cluster.Fault = async context =>
         {
-            var request = context.Features.Get<Microsoft.AspNetCore.Http.Features.IHttpRequestFeature>()!;
-            if (request.Path is "/_/delete") request.RawTarget = "/_/unknown";
-            if (request.Path is not "/_/batch" || ++batches > 1) return false;
+            if (context.Request.Path != "/_/batch" || ++batches > 1) return false;
             await _cluster.DeleteAsync("a/1");
             context.Abort();
             return true;
         };
         using var client = new HttpKeyValueClient(new() { Nodes = { _cluster.A.Address }, LearnNodes = false });
-        await Assert.ThrowsAsync<OutcomeUnknownException>(() => client.DeleteRangeAsync(new() { Prefix = "a/" }));
+        var folders = ((IFolderClient)client).Folders;
+        await Assert.ThrowsAsync<OutcomeUnknownException>(() => folders.DeleteEachAsync(["a/", "a/1"], default));
     }
 
     [Fact]

@@ -156,6 +156,7 @@ internal sealed class StoreClient : IDisposable
         500 or 504 => ExitCode.Unknown,
         not null => ExitCode.Usage,
         null when type == "not-kept" => ExitCode.NotFound,
+        null when type == "reserved" => ExitCode.Usage, // the node lacks the endpoint; no key is absent
         null => status == 404 ? ExitCode.NotFound : status is >= 400 and < 500 ? ExitCode.Usage : ExitCode.Internal,
     };
 
