@@ -2,8 +2,8 @@ using OrleansKv.Api.Tests.Support;
 
 namespace OrleansKv.Api.Tests;
 
-/// <summary>Requests as programs of the first release spell them.</summary>
-public sealed class FirstReleaseTests : ApiTest
+/// <summary>The less common forms of requests and responses that the manual describes.</summary>
+public sealed class AlternativeSpellingTests : ApiTest
 {
     private const string InAMinute = "2030-01-01T00:01:00Z";
 

@@ -126,12 +126,12 @@ public partial class Folders
         public (string From, string To) Step => (FolderOf(From), FolderOf(To));
 
         /// <summary>
-        /// What exists for older releases is part of the folder above it, set aside for the reader. The Redis commands
+        /// The readers of old formats are part of the folder above them, and only set aside. The Redis commands
         /// are sorted by subject, not by layer: their table names every handler, and MULTI and scripts use the table.
         /// </summary>
         private static string FolderOf(string file) => file.StartsWith(RedisCommands, StringComparison.Ordinal)
             ? RedisCommands
-            : Path.GetDirectoryName(file)!.Replace("/Compatibility", "");
+            : Path.GetDirectoryName(file)!.Replace("/OldFormats", "").Replace("/Compatibility", "");
 
         public override string ToString() =>
             $"{Path.GetFileNameWithoutExtension(From)} uses {Path.GetFileNameWithoutExtension(To)}";
