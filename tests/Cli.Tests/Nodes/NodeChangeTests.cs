@@ -95,12 +95,12 @@ public sealed class NodeChangeTests : IAsyncLifetime
     [Fact]
     public async Task If_only_the_removed_node_is_in_reach_the_new_one_is_left_unchecked_with_a_warning()
     {
-        ReportNewVoter(_cluster.A.Status with { Ready = false, Removed = true, VotersConfirmed = true }, () => "up");
+        ReportNewVoter(_cluster.A.Status with { Ready = false, Removed = true }, () => "up");
         Assert.Equal(0, await _terminal.RunAsync("node", "add", "F"));
         Assert.Contains("no voter is in reach", $"{_terminal.Error}");
     }
 
-    /// <summary>The remaining voters do not answer. Releases before 1.0 do not say what those have stored.</summary>
+    /// <summary>The remaining voters do not answer.</summary>
     [Theory, Trait("Tier", "2")]
     [InlineData(true, 0), InlineData(false, 5), InlineData(null, 5)]
     public async Task A_removed_node_is_dismissed_only_once_the_voters_know_of_it(bool? confirmed, int code)
@@ -151,8 +151,9 @@ public sealed class NodeChangeTests : IAsyncLifetime
         context.Response.Headers["Served-By"] = "OrleansKv";
         var added = new NodeStatus("F", state(), true, null, null, null, null, null, null);
         string[] voters = status.Removed ? ["B", "C", "F"] : ["A", "B", "F"];
+        var changed = status with { Voters = voters, Nodes = [added], VotersConfirmed = true };
         if (context.Request.Method == "POST") context.Response.StatusCode = 204;
-        else await context.Response.WriteAsJsonAsync(status with { Voters = voters, Nodes = [added] });
+        else await context.Response.WriteAsJsonAsync(changed);
         return true;
     };
 }
