@@ -131,7 +131,7 @@ public partial class Folders
         /// </summary>
         private static string FolderOf(string file) => file.StartsWith(RedisCommands, StringComparison.Ordinal)
             ? RedisCommands
-            : Path.GetDirectoryName(file)!.Replace("/OldFormats", "").Replace("/Compatibility", "");
+            : Path.GetDirectoryName(file)!.Replace("/OldFormats", "");
 
         public override string ToString() =>
             $"{Path.GetFileNameWithoutExtension(From)} uses {Path.GetFileNameWithoutExtension(To)}";
