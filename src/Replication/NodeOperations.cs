@@ -59,7 +59,7 @@ internal sealed class NodeOperations
         Commands = new(services.Clock, services.Ids, Reads.GetAsync, Dispatcher.Route);
 
         Clearing = new(
-            services.Replicas, services.Clock, services.StoreTime, services.Refusals, services.Ids, proposers);
+            services.Replicas, services.Clock, services.Refusals, services.Ids, proposers);
         Lister = NewLister(Reads.ReadListedAsync);
         Next = new(
             services.Replicas, services.Clock, services.QuorumPages, services.Report, replica, Lister,

@@ -125,7 +125,6 @@ internal sealed class ReplicaHealth(
     private (string Code, string Text)? WhyNotReady(bool isReady, bool isStopping, TimeSpan? hangsFor)
     {
         var node = options.Node;
-        // Releases up to 0.4 recognize the first two messages by their opening words.
         if (voters.NoVoteReason is { } reason)
             return (ProblemCodes.NoVote, FirstStepWithoutVote() is { } first
                 ? $"{node} has no vote: {reason}. But first: {first}"

@@ -1,8 +1,8 @@
 namespace OrleansKv.Engine;
 
 /// <summary>
-/// The ways in which the engine's behavior differs between front ends, kept for compatibility with earlier releases.
-/// Each property has a row in docs/changes.md. The defaults are those of the grains and the embedded client.
+/// The ways in which the engine's behavior differs between front ends. Each property has a row in docs/changes.md. The
+/// defaults are those of the grains and the embedded client.
 /// </summary>
 public sealed record FrontEndRules
 {

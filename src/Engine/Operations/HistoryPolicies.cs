@@ -23,10 +23,7 @@ public static class HistoryPolicies
     }
 
     /// <summary>Sets the policy of a prefix, among the keys of the caller's application if it has one.</summary>
-    /// <returns>
-    /// Committed once the policy covers every change that begins afterward. NotApplied if, among other reasons, a node
-    /// still runs version 0.5.
-    /// </returns>
+    /// <returns>Committed once the policy covers every change that begins afterward.</returns>
     public static async ValueTask<Result<Outcome>> SetPolicyAsync(
         this StoreEngine engine, Caller caller, HistoryPolicy policy, CancellationToken cancellation)
     {

@@ -10,9 +10,7 @@ public static class Snapshots
     /// all applications, under their stored names.
     /// </summary>
     /// <param name="cursor">The cursor from the previous page; null to take a new snapshot.</param>
-    /// <param name="withHistories">
-    /// Whether to include histories. Clients must opt in, because older ones cannot read them.
-    /// </param>
+    /// <param name="withHistories">Whether to include histories, and the deleted keys that have one.</param>
     public static async ValueTask<Result<SnapshotPage.Read>> ReadSnapshotAsync(
         this StoreEngine engine, Caller caller, string prefix, string? cursor, int limit, bool withHistories,
         CancellationToken cancellation)

@@ -32,10 +32,7 @@ public sealed record TokenRequest(
         _ => null,
     };
 
-    /// <summary>
-    /// Builds the token to store. A restriction to an application is stored as a prefix: an older node would ignore a
-    /// new JSON member, and treat the token as unrestricted.
-    /// </summary>
+    /// <summary>Builds the token to store. A restriction to an application is stored as a prefix.</summary>
     internal AccessToken ToToken(DateTimeOffset now)
     {
         // Resolve a trailing '*' only here, never during a check, so that existing tokens do not gain permissions.

@@ -17,8 +17,7 @@ namespace OrleansKv.Replication.Deletion;
 /// majority, because the replica had raised it before it entered the epoch.
 /// </remarks>
 internal sealed class Clearing(
-    ReplicaSet replicas, OperationClock clock, StoreTime storeTime, Refusals refusals, OperationIdAllocator ids,
-    IProposer proposer)
+    ReplicaSet replicas, OperationClock clock, Refusals refusals, OperationIdAllocator ids, IProposer proposer)
 {
     private const int RetryPause = 20;
 
@@ -78,7 +77,7 @@ internal sealed class Clearing(
         var wasSent = false;
         while (true)
         {
-            var raise = ClearTarget.Raise(ids.Next(), epoch, storeTime.Median.Earliest);
+            var raise = ClearTarget.Raise(ids.Next(), epoch);
             var (result, chosen) = await proposer.ProposeAsync(ControlKeys.ClearTarget, raise, deadline);
             var target = ClearTarget.Of(chosen?.Value);
             if (target >= epoch) return (target, null);

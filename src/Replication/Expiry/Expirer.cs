@@ -303,7 +303,7 @@ internal sealed class Expirer
     private long NeedsActionAt(Key key, EntryHint? entry, long now) => entry switch
     {
         null => 0,
-        // Only older releases expire this key. Expiring it here could lose a clear that is not installed yet.
+        // Releases 0.9 and 1.0 stored this key with an expiry. Obeying it could lose a clear that is not installed yet.
         _ when key == ControlKeys.ClearTarget => 0,
         // A lock with a future timestamp gets a fixed due time in the past. If it were due "now" at every check, a node
         // that waits for its turn would never act.

@@ -40,7 +40,7 @@ internal sealed class KeyHistories(
         if (await policyReader.GetAsync(deadline) is not { } policies) return null;
         for (var rest = KeySelection.Of(query); !clock.IsPast(deadline);)
         {
-            var scanning = scan.NextPresentAsync(rest, query.Limit, PeerRequest.Page.MaxBytes);
+            var scanning = scan.NextPresentAsync(rest, query.Limit, PeerRequest.Page.MaxBytes, withHistories: true);
             if (await scanning.WaitAsync(cancellationToken) is not { } candidates) break;
             // If the page only skipped deleted keys, it has no key to use as a cursor, so keep scanning.
             if (candidates is { Last: null, Rest: { } more }) rest = more;

@@ -43,7 +43,8 @@ internal sealed class KeyLister(
     /// <summary>Finds the keys of a range that have expired at this node's replica, but are not deleted yet.</summary>
     internal Func<KeySpan, IEnumerable<Key>> FindOverdue { get; set; } = _ => [];
 
-    internal SharedPages Pages => field ??= new(clock.Time, Scan.NextPresentAsync);
+    internal SharedPages Pages =>
+        field ??= new(clock.Time, (keys, values, bytes) => Scan.NextPresentAsync(keys, values, bytes));
 
     /// <summary>
     /// Lists or counts one page of keys. A page ends early after half the operation timeout, even if it is empty, or
@@ -91,7 +92,7 @@ internal sealed class KeyLister(
     /// </summary>
     private async Task<CandidatePage?> NextAsync(Page page, KeySelection keys, int values)
     {
-        if (!page.IsCount) return await Pages.ReadAsync(keys, values, PeerRequest.Page.MaxBytesOfValues);
+        if (!page.IsCount) return await Pages.ReadAsync(keys, values, PeerRequest.Page.MaxBytes);
         var counted = await Scan.TryCountAsync(keys, page.Digested);
         page.Digested = Math.Clamp(4 * (counted?.Counted ?? 0), Limits.PageKeys, PeerRequest.Count.MaxValues);
         return counted ?? await Scan.NextPresentAsync(keys, values, bytes: 0);

@@ -119,7 +119,7 @@ internal sealed class NextKeys(
     /// </summary>
     private async Task<CandidatePage?> ScanAsync(KeySelection keys, int values) =>
         replica.Runs.HasHistoriesIn(keys.Span)
-        && await quorumPages.TryReadAsync(keys, values, PeerRequest.Page.MaxBytesOfValues) is { } page
+        && await quorumPages.TryReadAsync(keys, values, PeerRequest.Page.MaxBytes, withHistories: false) is { } page
             ? page
             : await lister.Scan.NextAsync(keys, values);
 

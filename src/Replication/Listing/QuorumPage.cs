@@ -26,11 +26,11 @@ internal sealed class QuorumPage(ReplicaSet replicas, OperationClock clock, Stor
     /// <summary>Reads a page of rows from a majority, with the entries on which that majority agrees.</summary>
     /// <param name="values">Each replica stops after this many rows with a value.</param>
     /// <param name="bytes">Each replica also stops once its page has this size.</param>
+    /// <param name="withHistories">Whether to include the deleted keys that have a history.</param>
     /// <returns>Null if no majority answered in the same clear epoch; the caller then scans only keys.</returns>
-    public async Task<CandidatePage?> TryReadAsync(
-        KeySelection keys, int values, int bytes)
+    public async Task<CandidatePage?> TryReadAsync(KeySelection keys, int values, int bytes, bool withHistories)
     {
-        var ask = new PeerRequest.Page(keys, values, bytes);
+        var ask = new PeerRequest.Page(keys, values, bytes) { SkipsHistories = !withHistories };
         var patience = clock.Timing.Hedge + (values / RowsPerMillisecond);
         using var round =
             new NearestMajority<PeerReply.Page>(replicas, ask, ask with { WithEntries = true }, patience);

@@ -36,11 +36,14 @@ internal sealed class QuorumScan(ReplicaSet replicas, ITermSource terms, Operati
 
     /// <summary>The next page of candidates, without the keys that one more round proves absent.</summary>
     /// <param name="bytes">The byte budget for entries returned with their keys (rule R88); 0 for keys only.</param>
-    /// <remarks>Deleted keys with a history are kept only for <see cref="PeerRequest.Page.MaxBytes"/>.</remarks>
-    public async Task<CandidatePage?> NextPresentAsync(KeySelection keys, int values, int bytes)
+    /// <param name="withHistories">Whether to keep the deleted keys that have a history.</param>
+    public async Task<CandidatePage?> NextPresentAsync(
+        KeySelection keys, int values, int bytes, bool withHistories = false)
     {
-        var page = bytes == 0 || keys.Span.IsEmpty ? null : await quorumPages.TryReadAsync(keys, values, bytes);
-        return await WithoutAbsentAsync(page ?? await NextAsync(keys, values), bytes == PeerRequest.Page.MaxBytes);
+        var page = bytes == 0 || keys.Span.IsEmpty
+            ? null
+            : await quorumPages.TryReadAsync(keys, values, bytes, withHistories);
+        return await WithoutAbsentAsync(page ?? await NextAsync(keys, values), withHistories);
     }
 
     /// <summary>

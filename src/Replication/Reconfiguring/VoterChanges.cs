@@ -105,7 +105,7 @@ internal sealed class VoterChanges(
         }
         if (await voter.AskAsync(new PeerRequest.ChangeVoters(change)) is PeerReply.VotersChanged answer)
             return answer.Result;
-        var lost = UndecidedVoterChange.Message($"{self} passed the request to {voter.Node}, which did not answer.");
+        var lost = Undecided($"{self} passed the request to {voter.Node}, which did not answer.");
         return new(known.Target, false, lost, IsTransient: true, IsUndecided: true);
     }
 
@@ -173,7 +173,9 @@ internal sealed class VoterChanges(
         var chosen = await succession.DecideAsync(mine, next, isAlone);
         if (next.Equals(chosen ?? voters.Known)) return (null, false);
         return chosen is null || mine.Equals(chosen)
-            ? (UndecidedVoterChange.Message($"No majority of {mine.Current} answered in time."), true)
+            ? (Undecided($"No majority of {mine.Current} answered in time."), true)
             : (ChangedMeanwhile, false);
     }
+
+    private static string Undecided(string cause) => $"{cause} The change may still take effect: try again.";
 }

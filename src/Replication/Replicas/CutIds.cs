@@ -5,7 +5,7 @@ namespace OrleansKv.Replication.Replicas;
 /// <summary>
 /// Encodes in the id of a cut (a backup's snapshots) which non-admin caller asked for it, so that each
 /// replica can limit that caller's snapshots. An administrator's id is a random number below 2^62. A non-admin's has
-/// bit 62, then a 16-bit hash of its name, then 46 random bits. Releases before 0.9 treat all ids alike.
+/// bit 62, then a 16-bit hash of its name, then 46 random bits.
 /// </summary>
 internal static class CutIds
 {

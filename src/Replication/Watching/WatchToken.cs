@@ -19,9 +19,7 @@ internal sealed record WatchToken(
     /// <summary>The longest text that can be a token: more than a token with the longest key needs.</summary>
     private const int LongestText = 3 * Limits.KeyBytes;
 
-    /// <summary>
-    /// The additional position of a history watch. Null for an ordinary watch, whose token older releases can read.
-    /// </summary>
+    /// <summary>The additional position of a history watch; null for an ordinary watch.</summary>
     public TrailPosition? Trail { get; init; }
 
     public string Encode()

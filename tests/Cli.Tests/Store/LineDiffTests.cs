@@ -4,6 +4,7 @@ namespace OrleansKv.Cli.Tests.Store;
 
 public sealed class LineDiffTests
 {
+    /// <summary>Repeated lines are all part of the search; the last case needs several searches.</summary>
     [Theory, InlineData(2200, 2200, 2197), InlineData(20_000, 7, 19_000), InlineData(15_000, 500, 10)]
     public void A_long_text_shows_only_its_changed_lines(int length, int distinct, int every)
     {

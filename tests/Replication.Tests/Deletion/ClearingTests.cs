@@ -21,7 +21,7 @@ public sealed class ClearingTests
     public async Task A_higher_target_that_is_already_chosen_is_installed_before_the_answer()
     {
         using var other = _bench.NewProposer(ControlKeys.ClearTarget);
-        var raise = ClearTarget.Raise(_bench.Ids.Next(), 3, _bench.StoreTime.OwnUnixNow);
+        var raise = ClearTarget.Raise(_bench.Ids.Next(), 3);
         await other.ProposeAsync(raise, _bench.Clock.Deadline).Soon();
 
         Assert.IsType<Outcome.Committed>(await RunAsync());
@@ -117,7 +117,7 @@ public sealed class ClearingTests
     }
 
     private Clearing NewClearing() => new(
-        _bench.Replicas, _bench.Clock, _bench.StoreTime, _bench.Services.Refusals, _bench.Ids,
+        _bench.Replicas, _bench.Clock, _bench.Services.Refusals, _bench.Ids,
         _bench.NewProposer(ControlKeys.ClearTarget));
 
     private static bool Is<T>(PeerRequest request) => request is PeerRequest.Protocol { Request: T };

@@ -84,7 +84,11 @@ public sealed class GoldenTests
         { new PeerRequest.Rows(new(new("a", "z"), true, false), 300), "16" + "0161" + "01017A" + "0100" + "AC02" },
         {
             new PeerRequest.Page(new(new("a", null), false, true), 300, 5) { Snapshot = 7, WithEntries = true },
-            "28" + "0161" + "00" + "0001" + "AC02" + "05" + "07" + "01"
+            "28" + "0161" + "00" + "0001" + "AC02" + "05" + "07" + "01" + "00"
+        },
+        {
+            new PeerRequest.Page(new(new("a", null), false, true), 300, 5) { SkipsHistories = true },
+            "28" + "0161" + "00" + "0001" + "AC02" + "05" + "00" + "00" + "01"
         },
         { new PeerRequest.Cut(7, new(0b1100)), "29" + "07" + "0C000000" },
         { new PeerRequest.Release(7), "2A" + "07" },
@@ -163,11 +167,11 @@ public sealed class GoldenTests
             {
                 Speed = new() { LatePeers = new(8), Reads = new(7, IsSlow: true), Commits = new(9, IsSlow: false) },
             }),
-            "02" + StatusHex[..^2] + "11" + "08000000" + "00000000" + "0701" + "0900" + "00"
+            "02" + StatusHex[..^2] + "11" + "08000000" + "00000000" + "00" + "0701" + "0900" + "00"
         },
         {
             new PeerReply.Pong(Status with { Speed = new() { Recovering = new(4), IsSwamped = true } }),
-            "02" + StatusHex[..^2] + "11" + "00000000" + "05000000" + "0000" + "0000" + "00"
+            "02" + StatusHex[..^2] + "11" + "00000000" + "04000000" + "01" + "0000" + "0000" + "00"
         },
         { new PeerReply.Census(3, null), "2C" + "03" + "00" },
         {

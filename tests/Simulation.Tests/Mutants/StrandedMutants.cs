@@ -67,7 +67,7 @@ internal static class StrandedMutants
             new Edit(typeof(ControlKeySettler), "Watch", "ConfigurationEpoch: > 1", "ConfigurationEpoch: < 0")),
         Wrong("a start settles nothing", "ATokenOfAnOlderReleaseNeverWorks",
             new Edit(typeof(ControlKeySettler), "Watch", "|| replica.TryReadLocal(key) is not null", "")),
-        Wrong("the target of a clear expires", "OnlyOlderReleasesExpireATarget",
+        Wrong("the target of a clear expires", "AStoredTargetNeverExpires",
             new Edit(typeof(Expirer), "NeedsActionAt", "key == ControlKeys.ClearTarget", "now < 0")),
 
         Wrong("a read shows that there is no such token", "ARevokedTokenStaysRevoked",

@@ -14,7 +14,7 @@ internal static class ControlKeyScenarios
     [
         (3, AClearThatOneNodeInstalledIsFinished), (3, AClearThatOneNodeAcceptedNeverHappens),
         (3, AClearAfterManyOthersNeverHappens), (5, AClearThatAMinorityAcceptedIsDecided),
-        (3, TheEvidenceOfAClearIsNotErased), (3, AClearDoesNotOutlastItsWitnesses), (3, OnlyOlderReleasesExpireATarget),
+        (3, TheEvidenceOfAClearIsNotErased), (3, AClearDoesNotOutlastItsWitnesses), (3, AStoredTargetNeverExpires),
         (3, AStrandedTokenNeverWorks), (3, ATokenOfAnOlderReleaseNeverWorks), (3, ARevokedTokenStaysRevoked),
         (3, APolicyThatWasSetAgainStays), (3, AStrandedPolicyNeverHolds), (3, AStrandedExchangeNeverBegins),
         (3, ACanceledExchangeStaysCanceled), (3, AVoterThatWasAddedAgainStays), (2, AStrandedAdditionBlocksNoNewDisk),
@@ -120,9 +120,13 @@ internal static class ControlKeyScenarios
         stage.Expect('C', X, null);
     }
 
-    private static void OnlyOlderReleasesExpireATarget(Stage stage)
+    /// <summary>Releases 0.9 and 1.0 stored the target with an expiry of ten seconds.</summary>
+    private static void AStoredTargetNeverExpires(Stage stage)
     {
-        stage.Ask('A', ClearAsync);
+        var term = new Ballot(1000, stage['A'].Id, 1, 0);
+        var stored = new Entry(0, 1, Value.FromJson(2), stage.World.EarliestClock + 10_000, 0, []);
+        stage.Deliver(new Request.Prepare(ControlKeys.ClearTarget, 0, term), "ABC");
+        stage.Deliver(new Request.Accept(ControlKeys.ClearTarget, 0, term.Next(), stored), "ABC");
         stage.Pass(15_000);
         var target = stage.World.Chosen(ControlKeys.ClearTarget);
         Expect(true, target?.IsOverdue(stage.World.EarliestClock), "the target is kept, and overdue");

@@ -13,6 +13,7 @@ internal static class PageCodec
         to.Number(request.Bytes);
         to.Number(request.Snapshot);
         to.Flag(request.WithEntries);
+        to.Flag(request.SkipsHistories);
     }
 
     public static PeerRequest.Page ReadRequest(ref ByteReader from) => new(
@@ -21,6 +22,7 @@ internal static class PageCodec
     {
         Snapshot = from.Number(),
         WithEntries = from.Flag(),
+        SkipsHistories = from.Flag(),
     };
 
     public static void Write(ByteWriter to, PeerReply.Page reply)

@@ -76,9 +76,6 @@ public abstract record PeerRequest
         /// <summary>The highest size limit of a page. A page that exceeds it by one entry still fits a frame.</summary>
         public const int MaxBytes = 1024 * 1024;
 
-        /// <summary>The highest size limit for which <see cref="SkipsHistories"/> is true.</summary>
-        public const int MaxBytesOfValues = MaxBytes - 1;
-
         /// <summary>
         /// The id of the backup snapshot to read, which works in any configuration; 0 to read the current rows.
         /// </summary>
@@ -86,11 +83,8 @@ public abstract record PeerRequest
 
         public bool WithEntries { get; init; }
 
-        /// <summary>
-        /// Whether deleted keys that have a history may be left out (rule R64). This is encoded in the size limit,
-        /// because release 0.6 has no flag for it, and asks for <see cref="MaxBytes"/> when it lists histories.
-        /// </summary>
-        public bool SkipsHistories => Bytes < MaxBytes && Snapshot == 0;
+        /// <summary>Whether deleted keys that have a history may be left out (rule R64).</summary>
+        public bool SkipsHistories { get; init; }
 
         public override bool IsOfConfiguration => Snapshot == 0;
     }

@@ -17,12 +17,6 @@ internal static class StatusCodec
     /// <summary>Status flag: the reconciled ballot follows.</summary>
     private const int WithReconciled = 32;
 
-    /// <summary>
-    /// The bit for <see cref="SpeedReport.IsSwamped"/> in the set of recovering nodes. No node has the number 0, so
-    /// release 0.8 ignores it.
-    /// </summary>
-    private const uint Swamped = 1;
-
     public static void Write(ByteWriter to, PeerStatus status)
     {
         to.Flag(status.HasVote);
@@ -68,7 +62,8 @@ internal static class StatusCodec
     private static void Write(ByteWriter to, SpeedReport speed)
     {
         to.UInt32(speed.LatePeers.Bits);
-        to.UInt32(speed.Recovering.Bits | (speed.IsSwamped ? Swamped : 0));
+        to.UInt32(speed.Recovering.Bits);
+        to.Flag(speed.IsSwamped);
         to.Number(speed.Reads.Microseconds);
         to.Flag(speed.Reads.IsSlow);
         to.Number(speed.Commits.Microseconds);
@@ -76,18 +71,13 @@ internal static class StatusCodec
         to.Flag(speed.LacksMajority);
     }
 
-    private static SpeedReport ReadSpeed(ref ByteReader from)
+    private static SpeedReport ReadSpeed(ref ByteReader from) => new()
     {
-        var late = from.UInt32();
-        var recovering = from.UInt32();
-        return new()
-        {
-            LatePeers = new(late),
-            Recovering = new(recovering & ~Swamped),
-            IsSwamped = (recovering & Swamped) != 0,
-            Reads = new(from.Number(), from.Flag()),
-            Commits = new(from.Number(), from.Flag()),
-            LacksMajority = from.Flag(),
-        };
-    }
+        LatePeers = new(from.UInt32()),
+        Recovering = new(from.UInt32()),
+        IsSwamped = from.Flag(),
+        Reads = new(from.Number(), from.Flag()),
+        Commits = new(from.Number(), from.Flag()),
+        LacksMajority = from.Flag(),
+    };
 }
