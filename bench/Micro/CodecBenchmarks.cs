@@ -29,7 +29,7 @@ public class CodecBenchmarks
     }
 
     [Benchmark]
-    public Request ReadAccept()
+    public object ReadAccept()
     {
         var reader = new ByteReader(_encoded);
         return RequestCodec.Read(ref reader);

@@ -23,10 +23,10 @@ public class ProtocolBenchmarks
     }
 
     [Benchmark]
-    public Step AcceptorAccepts() => Acceptor.On(ReplicaState.Initial, _row, _accept);
+    public object AcceptorAccepts() => Acceptor.On(ReplicaState.Initial, _row, _accept).Reply;
 
     [Benchmark]
-    public Step AcceptorAnswersRead() => Acceptor.On(ReplicaState.Initial, _row, _read);
+    public object AcceptorAnswersRead() => Acceptor.On(ReplicaState.Initial, _row, _read).Reply;
 
     /// <summary>From the submission of changes to their results, under a term that is held.</summary>
     [Benchmark]

@@ -41,7 +41,7 @@ public class StoreBenchmarks : IDisposable
     }
 
     [Benchmark]
-    public Register? ReadStore() => _store.Read(NextKey());
+    public object? ReadStore() => _store.Read(NextKey());
 
     [Benchmark]
     public bool ReadCache() => _cache.TryGet(NextKey(), out _);

@@ -1,7 +1,7 @@
 namespace OrleansKv.Api;
 
 /// <summary>The administrative operations on the cluster, which an operator can request through any node.</summary>
-public interface IClusterControl
+internal interface IClusterControl
 {
     /// <summary>Starts replacing a node's former disk with the empty one that the node is now running on.</summary>
     /// <returns>Null if the replacement has started, now or earlier.</returns>
@@ -32,4 +32,4 @@ public interface IClusterControl
 
 /// <summary>Why a change of the voters has not started, or is not known to have.</summary>
 /// <param name="IsUndecided">Whether the change may still take effect.</param>
-public sealed record ControlFailure(string Reason, bool IsUndecided = false);
+internal sealed record ControlFailure(string Reason, bool IsUndecided = false);

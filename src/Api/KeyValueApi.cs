@@ -16,7 +16,7 @@ using OrleansKv.Api.Watching;
 namespace OrleansKv.Api;
 
 /// <summary>Registers and maps the store's HTTP API. The contract for clients is docs/http.md.</summary>
-public static class KeyValueApi
+internal static class KeyValueApi
 {
     /// <summary>
     /// Adds the services of the endpoints. The host registers <see cref="StoreEngine"/>, <see cref="IClusterView"/> and

@@ -5,7 +5,7 @@ namespace OrleansKv;
 /// <summary>
 /// Rewrites JSON parser errors for users. The original messages count lines from 0, and contain advice for programmers.
 /// </summary>
-public static class JsonErrors
+internal static class JsonErrors
 {
     private static readonly string[] ForProgrammers =
         [" which is not supported in this mode", ", when isFinalBlock", " Path: ", " LineNumber: "];

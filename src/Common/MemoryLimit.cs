@@ -3,7 +3,7 @@ namespace OrleansKv;
 /// <summary>
 /// Scales a node's default budgets to its heap, which is three quarters of the container's or the machine's memory.
 /// </summary>
-public static class MemoryLimit
+internal static class MemoryLimit
 {
     /// <summary>The heap of a container of 512 MiB. Below it, the smallest budgets no longer fit.</summary>
     public const long NeededHeapBytes = 384 << 20;

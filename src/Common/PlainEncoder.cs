@@ -7,7 +7,7 @@ namespace OrleansKv;
 /// Escapes only what JSON requires: the framework's relaxed encoder still writes an emoji as two escapes. This is
 /// safe because answers are never part of a page, and their headers do not let a browser treat them as one.
 /// </summary>
-public sealed class PlainEncoder : JavaScriptEncoder
+internal sealed class PlainEncoder : JavaScriptEncoder
 {
     public static readonly PlainEncoder Instance = new();
 

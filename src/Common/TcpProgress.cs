@@ -4,7 +4,7 @@ using System.Runtime.InteropServices;
 namespace OrleansKv;
 
 /// <summary>Asks the operating system how far a connection has got with sending and receiving.</summary>
-public static class TcpProgress
+internal static class TcpProgress
 {
     /// <summary>The socket option TCP_INFO of Linux, and the offset of tcpi_bytes_acked in its value.</summary>
     private const int TcpInfo = 11, BytesAckedOffset = 120;

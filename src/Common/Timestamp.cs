@@ -7,7 +7,7 @@ namespace OrleansKv;
 /// <summary>
 /// Parses a time with a zone, as written by RFC 3339, ISO 8601, PostgreSQL, Python, Ruby, Go or Java.
 /// </summary>
-public static partial class Timestamp
+internal static partial class Timestamp
 {
     private const int FractionDigits = 7;
 

@@ -4,14 +4,14 @@ namespace OrleansKv.Consensus;
 /// An acceptor's new state and its reply. The caller must make the state durable before it sends the reply (rule R5).
 /// </summary>
 /// <param name="Row">The register after the step; null when the key is absent.</param>
-public readonly record struct Step(ReplicaState State, Register? Row, Reply Reply);
+internal readonly record struct Step(ReplicaState State, Register? Row, Reply Reply);
 
 /// <summary>
 /// The acceptor of CASPaxos (D. Rystsov, 2018) with term ballots, clear epochs and a floor for erased rows: a
 /// pure function of the durable state and a request. Rules R2 to R4, R10, R22, R23, R27, R30, R42, R50, R56, R74,
 /// R78, R147, R165 and R190.
 /// </summary>
-public static class Acceptor
+internal static class Acceptor
 {
     /// <summary>Decides a request on the row of its key, and checks the invariants of the result.</summary>
     public static Step On(ReplicaState state, Register? row, Request request)

@@ -4,7 +4,7 @@ namespace OrleansKv.Consensus;
 /// Collects a prepare's promises and adopts the entry with the highest accepted ballot (rule R6), unless a reconciled
 /// replica rules that entry out (rule R191).
 /// </summary>
-public sealed class AdoptedEntry
+internal sealed class AdoptedEntry
 {
     private ReportedEntry _best;
 

@@ -4,7 +4,7 @@ namespace OrleansKv.Consensus;
 /// Changes of one key, applied in order, each to the result of the one before. The results are valid only once the
 /// entry of the batch is chosen.
 /// </summary>
-public sealed class Batch
+internal sealed class Batch
 {
     internal static readonly Outcome.NotApplied AskOwner =
         new("Another node uses the key.") { Cause = Cause.AskOwner };

@@ -1,7 +1,7 @@
 namespace OrleansKv.Consensus;
 
 /// <summary>An action that a proposer, which does no I/O itself, asks its caller to carry out.</summary>
-public abstract record Effect
+internal abstract record Effect
 {
     private Effect()
     {

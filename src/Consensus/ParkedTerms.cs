@@ -10,7 +10,7 @@ namespace OrleansKv.Consensus;
 /// generations: when the newer half is full, the older half is dropped, which costs its keys a prepare. All of them
 /// belong to one boot and one configuration, because the terms of earlier ones are void (rule R45).
 /// </remarks>
-public sealed class ParkedTerms
+internal sealed class ParkedTerms
 {
     private const int PreallocateFrom = 10_000;
 

@@ -4,7 +4,7 @@ namespace OrleansKv.Consensus;
 /// <param name="deadline">
 /// The time after which the operation is no longer proposed, in milliseconds on the proposer's clock.
 /// </param>
-public class Proposal(KeyCommand? command, long deadline)
+internal class Proposal(KeyCommand? command, long deadline)
 {
     /// <summary>
     /// The value of <see cref="LowestRevision"/> before the last accept, to be restored if all replicas reject that

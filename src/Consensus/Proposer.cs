@@ -8,7 +8,7 @@ namespace OrleansKv.Consensus;
 /// <param name="remembered">
 /// The number of operation ids that an entry keeps. Tests use a smaller number, so that ids are dropped sooner.
 /// </param>
-public sealed class Proposer(
+internal sealed class Proposer(
     Key key,
     ITermSource terms,
     Random random,

@@ -4,7 +4,7 @@ namespace OrleansKv.Consensus;
 /// <param name="RoundTimeout">Longest wait for a majority in one round.</param>
 /// <param name="MinBackOff">Shortest random back-off after a lost round.</param>
 /// <param name="MaxBackOff">Longest random back-off after many lost rounds.</param>
-public sealed record ProposerTiming(long RoundTimeout, long MinBackOff, long MaxBackOff)
+internal sealed record ProposerTiming(long RoundTimeout, long MinBackOff, long MaxBackOff)
 {
     public static readonly ProposerTiming Default = new(RoundTimeout: 1000, MinBackOff: 1, MaxBackOff: 200);
 

@@ -5,7 +5,7 @@ namespace OrleansKv.Consensus;
 /// majority reports the same accepted ballot, which proves that entry chosen (or, with no ballot, the key absent). Or
 /// the key's proposer supplies its chosen entry, and a majority has promised nothing above that entry's term.
 /// </summary>
-public sealed class ReadTally(Quorum quorum)
+internal sealed class ReadTally(Quorum quorum)
 {
     private readonly List<(NodeId From, Ballot Accepted, Entry? Entry)> _answers = new(quorum.Fewest);
     private List<(NodeId From, Ballot Promised)>? _promises;
@@ -116,7 +116,7 @@ public sealed class ReadTally(Quorum quorum)
     }
 }
 
-public enum ReadVerdict
+internal enum ReadVerdict
 {
     /// <summary>More answers may decide.</summary>
     Open,

@@ -6,7 +6,7 @@ namespace OrleansKv.Consensus;
 /// that was sent under it. Not thread-safe.
 /// </summary>
 /// <param name="term">The term reserved for the key, not used yet.</param>
-public sealed class ShareClaim(ShareTerm share, Key key, Ballot term)
+internal sealed class ShareClaim(ShareTerm share, Key key, Ballot term)
 {
     /// <summary>The proposer's round numbers of the first and the last accept; 0 if none was sent.</summary>
     private (long First, long Last) _rounds;

@@ -9,7 +9,7 @@ namespace OrleansKv.Consensus;
 /// </param>
 /// <param name="configuration">The only configuration epoch in which the term is valid (rule R45).</param>
 /// <param name="revision">The highest revision floor of the other replicas of the majority.</param>
-public sealed class ShareTerm(Request.PrepareShare request, long configuration, long revision)
+internal sealed class ShareTerm(Request.PrepareShare request, long configuration, long revision)
 {
     /// <summary>
     /// The limit on abandoned claims whose last accept this node's replica has not stored. Most of those accepts will

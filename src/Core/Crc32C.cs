@@ -4,7 +4,7 @@ using System.Runtime.InteropServices;
 namespace OrleansKv;
 
 /// <summary>CRC-32C (Castagnoli), hardware-accelerated if the CPU supports it.</summary>
-public static class Crc32C
+internal static class Crc32C
 {
     /// <summary>The checksum of the bytes; 0xE3069283 for the ASCII text "123456789".</summary>
     public static uint Of(ReadOnlySpan<byte> bytes)

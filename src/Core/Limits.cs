@@ -1,7 +1,7 @@
 namespace OrleansKv;
 
 /// <summary>The store's limits on sizes, counts and times, each with its reason.</summary>
-public static class Limits
+internal static class Limits
 {
     /// <summary>The maximum key length in UTF-8 bytes. Every message about a key carries the key.</summary>
     public const int KeyBytes = 1024;

@@ -6,7 +6,7 @@ namespace OrleansKv;
 /// <summary>Declares the allowed range of a numeric option, both ends included, and its unit.</summary>
 /// <remarks>A TimeSpan is compared, and shown, in seconds.</remarks>
 [AttributeUsage(AttributeTargets.Property)]
-public sealed class OptionRangeAttribute(double minimum, double maximum, string unit) : ValidationAttribute
+internal sealed class OptionRangeAttribute(double minimum, double maximum, string unit) : ValidationAttribute
 {
     private const string Format = "#,0.###";
 

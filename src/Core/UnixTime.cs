@@ -2,7 +2,7 @@ namespace OrleansKv;
 
 /// <summary>A point in time, in whole milliseconds since 1970 in UTC.</summary>
 /// <param name="Milliseconds">0 is <see cref="None"/>.</param>
-public readonly record struct UnixTime(long Milliseconds)
+internal readonly record struct UnixTime(long Milliseconds)
 {
     /// <summary>No time: never, or not recorded.</summary>
     public static UnixTime None => default;

@@ -1,7 +1,7 @@
 namespace OrleansKv.Engine;
 
 /// <summary>Finds the keys that clients use most at this node, from a random sample of their calls.</summary>
-public sealed class KeySampler(TimeProvider time, Random random)
+internal sealed class KeySampler(TimeProvider time, Random random)
 {
     /// <summary>
     /// The sampling rate: one in this many calls is recorded. The others cost a random number, and write no shared

@@ -5,7 +5,7 @@ namespace OrleansKv.Engine;
 /// arrival.
 /// </summary>
 /// <remarks>Nothing is canceled when a client leaves: every call of the store ends by its own deadline.</remarks>
-public sealed class SequenceWriter(StoreEngine engine)
+internal sealed class SequenceWriter(StoreEngine engine)
 {
     private static readonly Outcome Starved =
         new Outcome.NotApplied("The push timed out while waiting for earlier pushes to the same sequence.");

@@ -13,7 +13,7 @@ namespace OrleansKv.Engine;
 /// <param name="system">
 /// The store that holds the access tokens. If null, as in a cluster without TLS, everything is allowed.
 /// </param>
-public sealed class StoreEngine(
+internal sealed class StoreEngine(
     INodeStore store, IWatchable watches, OperationIdAllocator ids, LimitOptions options, TimeProvider time,
     ISystemStore? system = null, ILogger? audit = null) : IDisposable
 {
@@ -260,7 +260,7 @@ public sealed class StoreEngine(
         // The restore would finish without the keys that it has created so far.
         if (store.Restores?.Known.Blocking(application: null) is { } restore)
             return new Refusal.RestoreConflict(restore.Describe());
-        Audit.Record(caller, Log.ClearRequested);
+        Audit.Record(caller, EngineLog.ClearRequested);
         return null;
     }
 

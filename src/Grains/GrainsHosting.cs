@@ -12,7 +12,7 @@ using OrleansKv.Replication.Clocks;
 
 namespace OrleansKv.Grains;
 
-public static class GrainsHosting
+internal static class GrainsHosting
 {
     /// <summary>
     /// How often Orleans may forward a call from a deactivating grain to its next activation. If the call were dropped,

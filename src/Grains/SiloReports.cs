@@ -7,7 +7,7 @@ using OrleansKv.Replication;
 namespace OrleansKv.Grains;
 
 /// <summary>Adds the Orleans-specific parts to a node's status: silos, gateways and key ownership.</summary>
-public static class SiloReports
+internal static class SiloReports
 {
     /// <summary>
     /// Caches the fraction of keys that a node owns, for each of the few sets of owners it has seen. An estimate costs

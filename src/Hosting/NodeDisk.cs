@@ -49,7 +49,7 @@ internal static class NodeDisk
 /// Checks with the running nodes that a disk belongs to their cluster, before it is opened for writing. Another
 /// cluster's disk is left untouched: not even its count of starts is incremented.
 /// </summary>
-public static class StartupVotersCheck
+internal static class StartupVotersCheck
 {
     /// <summary>
     /// The timeout for each peer's answer. It is short, because a frozen peer delays the start by this long, and the

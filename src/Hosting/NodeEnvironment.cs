@@ -11,7 +11,7 @@ using OrleansKv.Storage;
 namespace OrleansKv.Hosting;
 
 /// <summary>Gives a replica real threads and sockets, where the simulation substitutes its own.</summary>
-public sealed class NodeEnvironment(NodeOptions options) : INodeEnvironment
+internal sealed class NodeEnvironment(NodeOptions options) : INodeEnvironment
 {
     /// <summary>
     /// The number of threads for background work: about one for each loop that reads the disk. More threads would only

@@ -8,7 +8,7 @@ namespace OrleansKv.Replication;
 /// Checks whether the peers can reach a node that has just started. A node with a new address reaches its peers long
 /// before their DNS finds it. If another node stopped meanwhile, the remaining one would have no majority.
 /// </summary>
-public sealed class ArrivalCheck(ReplicaSet replicas, OperationClock clock)
+internal sealed class ArrivalCheck(ReplicaSet replicas, OperationClock clock)
 {
     /// <summary>
     /// The longest wait after the start, in milliseconds: twice the usual DNS TTL in Kubernetes. A link that stays

@@ -8,7 +8,7 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication;
 
 /// <summary>What a node measures about itself. docs/metrics.md says what each value means.</summary>
-public static class NodeMetrics
+internal static class NodeMetrics
 {
     public const string MeterName = "OrleansKv";
 

@@ -16,7 +16,7 @@ namespace OrleansKv.Replication;
 /// change continues in <see cref="ChangeDispatcher"/>, a get in <see cref="KeyReads"/>. docs/internals/architecture.md
 /// follows both through the files.
 /// </summary>
-public sealed class NodeStore : INodeStore
+internal sealed class NodeStore : INodeStore
 {
     private static readonly ReadResult DiskFailed =
         new ReadResult.Unavailable("The disk of this node cannot be read: use another node, and see this node's log.");

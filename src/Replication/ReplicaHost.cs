@@ -22,7 +22,7 @@ namespace OrleansKv.Replication;
 /// Builds, starts and stops a node's replica with its peer links, operations and background work. The rest of the node
 /// reaches them through this type.
 /// </summary>
-public sealed class ReplicaHost : IAsyncDisposable
+internal sealed class ReplicaHost : IAsyncDisposable
 {
     private readonly Voters _voters;
     private readonly INodeEnvironment _machine;

@@ -14,7 +14,7 @@ namespace OrleansKv.Replication;
 /// Names are without the prefix of system keys. Every call ends within the timeout of an operation
 /// (<see cref="ReplicationTiming.Operation"/>); a canceled change may still take effect.
 /// </remarks>
-public sealed class SystemKeys : ISystemStore
+internal sealed class SystemKeys : ISystemStore
 {
     private readonly OperationClock _clock;
     private readonly PauseDetector _pauses;
@@ -98,7 +98,7 @@ public sealed class SystemKeys : ISystemStore
 
 /// <summary>A system key with its value.</summary>
 /// <param name="Name">Without the prefix of system keys.</param>
-public sealed record SystemEntry(string Name, Value Value, long Revision)
+internal sealed record SystemEntry(string Name, Value Value, long Revision)
 {
     internal static SystemEntry Of(ListedKey listed) =>
         new(listed.Key.Text[Key.SystemPrefix.Length..], listed.Entry.Value, listed.Entry.Revision);

@@ -5,7 +5,7 @@ using OrleansKv.Consensus.Binary;
 namespace OrleansKv.Storage;
 
 /// <summary>Converts between replica entries and backup entries, including histories (rule R138).</summary>
-public static class BackupEntries
+internal static class BackupEntries
 {
     /// <summary>Converts a replica's entry to the form that a backup stores.</summary>
     /// <param name="entry">The entry, with any transaction lock already resolved.</param>

@@ -1,7 +1,7 @@
 namespace OrleansKv.Storage;
 
 /// <summary>How close a store is to running out of space, which determines the writes that it refuses.</summary>
-public enum DiskRoom
+internal enum DiskRoom
 {
     /// <summary>There is enough free space for all writes.</summary>
     Ample,

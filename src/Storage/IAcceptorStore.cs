@@ -5,7 +5,7 @@ namespace OrleansKv.Storage;
 /// <summary>
 /// The durable state of one replica. One thread commits; any thread reads, and sees only what is on disk.
 /// </summary>
-public interface IAcceptorStore : IRows, IDisposable
+internal interface IAcceptorStore : IRows, IDisposable
 {
     StoreIdentity Identity { get; }
 
@@ -221,7 +221,7 @@ public interface IAcceptorStore : IRows, IDisposable
     StoredCopy ReadCopy(Key key);
 }
 
-public static class StoreExtensions
+internal static class StoreExtensions
 {
     /// <summary>The keys with a prefix after a key, in byte order; including tombstones and promises.</summary>
     public static IReadOnlyList<Key> Scan(this IAcceptorStore store, string prefix, string? after, int limit) =>
@@ -246,7 +246,7 @@ public static class StoreExtensions
 /// <param name="ExpiresAt">
 /// When the value expires; 0: never; or <see cref="MustBeRead"/>. Not transmitted between nodes: always 0 there.
 /// </param>
-public readonly record struct ChangedKey(long Change, Key Key, Ballot Accepted, long ExpiresAt = 0)
+internal readonly record struct ChangedKey(long Change, Key Key, Ballot Accepted, long ExpiresAt = 0)
 {
     /// <summary>
     /// A marker in place of the expiry, which tells background work to read the row: it may have a lock to release

@@ -4,7 +4,7 @@ using OrleansKv.Consensus.Binary;
 namespace OrleansKv.Storage;
 
 /// <summary>Read access to a replica's rows in key order, either the current ones or those of a snapshot.</summary>
-public interface IRows
+internal interface IRows
 {
     /// <summary>
     /// The state that applies to all keys as of the last commit, such as the clear epoch and the lower bounds for the
@@ -30,7 +30,7 @@ public interface IRows
 /// stay on the disk.
 /// </summary>
 /// <remarks>It may be disposed while it is read: a visit then ends early, and <see cref="IsOpen"/> is false.</remarks>
-public interface IStoreSnapshot : IRows, IDisposable
+internal interface IStoreSnapshot : IRows, IDisposable
 {
     long ConfigurationEpoch { get; }
 

@@ -15,7 +15,7 @@ namespace OrleansKv.Storage;
 /// <param name="Locks">The number of locked keys, which must be read to tell if they have a value (rule R98).</param>
 /// <param name="Keys">The sum of the keys' hashes. A tombstone's hash includes its ballot.</param>
 /// <param name="Heads">The sum of the hashes of the key, ballot and clear epoch of every entry.</param>
-public readonly record struct KeyCensus(long Values, long Locks, UInt128 Keys, UInt128 Heads)
+internal readonly record struct KeyCensus(long Values, long Locks, UInt128 Keys, UInt128 Heads)
 {
     private static readonly SipHash High = new(0, 1), Low = new(0, 2);
 

@@ -6,7 +6,7 @@ namespace OrleansKv.Storage;
 /// <summary>A half-open range of keys, in <see cref="KeyOrder"/>.</summary>
 /// <param name="From">Included.</param>
 /// <param name="To">Excluded; null: there is no end.</param>
-public readonly record struct KeySpan(string From, string? To)
+internal readonly record struct KeySpan(string From, string? To)
 {
     /// <summary>The longest bound, in bytes: <see cref="Above"/> adds one byte to a key.</summary>
     public const int BoundBytes = Limits.KeyBytes + 1;

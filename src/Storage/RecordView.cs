@@ -7,7 +7,7 @@ namespace OrleansKv.Storage;
 /// <summary>
 /// A stored row whose key and entry are still bytes, for passes over many rows. It is valid only while it is visited.
 /// </summary>
-public readonly ref struct RecordView
+internal readonly ref struct RecordView
 {
     /// <exception cref="CodecException">The record is damaged.</exception>
     internal RecordView(ReadOnlySpan<byte> record)

@@ -8,7 +8,7 @@ namespace OrleansKv.Storage;
 /// SipHash-2-4 (J.-P. Aumasson and D. J. Bernstein, 2012): a 64-bit hash under a secret of 128 bits. Without the
 /// secret no collisions can be constructed.
 /// </summary>
-public readonly struct SipHash(ulong k0, ulong k1)
+internal readonly struct SipHash(ulong k0, ulong k1)
 {
     public ulong Of(ReadOnlySpan<byte> bytes)
     {

@@ -8,7 +8,7 @@ namespace OrleansKv.Storage;
 /// </summary>
 /// <param name="Id">Random, and new at each opening, so that two copies of a folder can be told apart.</param>
 /// <param name="Recovered">The change number that the store held when it was opened.</param>
-public readonly record struct StoreStart(Guid Id, long Recovered);
+internal readonly record struct StoreStart(Guid Id, long Recovered);
 
 /// <summary>
 /// The record of the last few times that a store was opened. A peer that remembers an earlier opening can tell from
@@ -19,7 +19,7 @@ public readonly record struct StoreStart(Guid Id, long Recovered);
 /// The newest starts, newest first: those of <paramref name="Boot"/>, Boot - 1 and so on. At most
 /// <see cref="Kept"/>; fewer if the disk was created by an older program.
 /// </param>
-public sealed record StartHistory(long Boot, ImmutableArray<StoreStart> Newest)
+internal sealed record StartHistory(long Boot, ImmutableArray<StoreStart> Newest)
 {
     /// <summary>
     /// How many of the store's most recent openings are recorded. A peer that has missed more can check only these.
@@ -74,13 +74,13 @@ public sealed record StartHistory(long Boot, ImmutableArray<StoreStart> Newest)
 /// <param name="Seen">
 /// The highest change number that the disk was known to have on stable storage, in this start or an earlier one.
 /// </param>
-public readonly record struct PeerStart(NodeId Node, Guid Disk, long Boot, Guid Start, long Seen);
+internal readonly record struct PeerStart(NodeId Node, Guid Disk, long Boot, Guid Start, long Seen);
 
 /// <summary>
 /// Encodes and decodes the records of when stores were opened, such as a <see cref="StartHistory"/>. The format is the
 /// same in the peer handshake and on disk.
 /// </summary>
-public static class StartCodec
+internal static class StartCodec
 {
     public static void Write(ByteWriter to, StartHistory starts)
     {

@@ -7,7 +7,7 @@ namespace OrleansKv.Storage;
 /// batch that changes <see cref="State"/> or <see cref="Configuration"/> takes one number before its rows, so that
 /// every commit that a promise depends on raises <see cref="IAcceptorStore.LastChange"/>.
 /// </summary>
-public sealed class StoreBatch
+internal sealed class StoreBatch
 {
     /// <summary>
     /// The new registers. Null erases a row, and <see cref="State"/> must then cover its ballot and revision, so that
@@ -66,4 +66,4 @@ public sealed class StoreBatch
 /// A replica's progress in catching up with a peer: the change number up to which it has examined all changes on that
 /// peer's disk.
 /// </summary>
-public readonly record struct PeerProgress(NodeId Peer, Guid PeerDisk, long Change);
+internal readonly record struct PeerProgress(NodeId Peer, Guid PeerDisk, long Change);

@@ -1,7 +1,7 @@
 namespace OrleansKv.Storage;
 
 /// <summary>The store cannot be opened, read or written. The message says what to do.</summary>
-public sealed class StoreException(string message, Exception? inner = null) : IOException(message, inner)
+internal sealed class StoreException(string message, Exception? inner = null) : IOException(message, inner)
 {
     /// <summary>
     /// Whether stored data is lost or altered, so that the disk must never vote again. If false, the store is intact as

@@ -6,7 +6,7 @@ namespace OrleansKv.Storage;
 /// The recent starts of the store. Each opening adds one, with a random id and the current change number, and syncs it
 /// under the folder's exclusive lock before anything else is written.
 /// </param>
-public sealed record StoreIdentity(Guid DiskId, NodeId Node, StartHistory Starts)
+internal sealed record StoreIdentity(Guid DiskId, NodeId Node, StartHistory Starts)
 {
     /// <summary>The store's current boot number, which increases each time the store is opened.</summary>
     public long Boot => Starts.Boot;

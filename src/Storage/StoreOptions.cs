@@ -4,7 +4,7 @@ namespace OrleansKv.Storage;
 /// The cache sizes, disk limits and other settings of one store. The defaults suit a node with a few hundred MiB of
 /// free memory.
 /// </summary>
-public sealed record StoreOptions
+internal sealed record StoreOptions
 {
     public static readonly StoreOptions Default = new();
 

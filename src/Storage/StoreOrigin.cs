@@ -4,4 +4,4 @@ namespace OrleansKv.Storage;
 /// <param name="Digest">The first 16 bytes of the backup file's digest.</param>
 /// <param name="Rows">The number of rows loaded, which have the change numbers 1 to Rows.</param>
 /// <param name="Floor">The revision floor at which they were loaded; 0 if a release before 2.0 loaded them.</param>
-public sealed record StoreOrigin(Guid Digest, long Rows, long Floor);
+internal sealed record StoreOrigin(Guid Digest, long Rows, long Floor);

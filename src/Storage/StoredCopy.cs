@@ -13,7 +13,7 @@ namespace OrleansKv.Storage;
 /// <param name="HasValue">False for a tombstone.</param>
 /// <param name="Hash">The hash of the whole entry: value, revision, expiry and operation ids.</param>
 /// <param name="Bytes">The number of bytes read. Not sent between nodes, so it is 0 in a peer's answer.</param>
-public readonly record struct StoredCopy(
+internal readonly record struct StoredCopy(
     long Change, long Epoch, Ballot Accepted, bool HasValue, ulong Hash, long Bytes = 0)
 {
     /// <summary>Whether both replicas hold the same value under the same ballot, or both hold none.</summary>
@@ -26,7 +26,7 @@ public readonly record struct StoredCopy(
 /// <param name="End">The last key that it covers; null: everything up to the end of the range.</param>
 /// <param name="Keys">The number of keys with a value.</param>
 /// <param name="Bytes">The approximate number of bytes read.</param>
-public readonly record struct RangeDigest(string? End, int Keys, ulong Hash, long Bytes);
+internal readonly record struct RangeDigest(string? End, int Keys, ulong Hash, long Bytes);
 
 /// <summary>
 /// Hashes the rows of a range in key order, one at a time. It stops at a limit, so that a peer's request stays cheap.

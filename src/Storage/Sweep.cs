@@ -6,7 +6,7 @@ namespace OrleansKv.Storage;
 /// Plans the bulk erase after a clear (rule R65): one commit deletes all rows, and rewrites the few that must survive.
 /// If too many must survive, the old rows are instead erased one by one in the background.
 /// </summary>
-public static class Sweep
+internal static class Sweep
 {
     /// <summary>
     /// The minimum row count for a bulk erase. Fewer are erased one by one in under a second, without a compaction.

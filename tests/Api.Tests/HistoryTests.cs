@@ -20,7 +20,7 @@ public sealed class HistoryTests : ApiTest
         HistoryCut.Size)
     { Bytes = 40, HasStoredPast = true };
 
-    protected override IHistoryStore HistoryStore => Histories;
+    private protected override IHistoryStore HistoryStore => Histories;
 
     private ScriptedHistories Histories { get; } = new() { Keys = { ["k"] = Kept } };
 

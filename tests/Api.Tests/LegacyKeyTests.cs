@@ -7,7 +7,7 @@ public sealed class LegacyKeyTests : ApiTest
 {
     private const string Named = "/_/key?name=_/cluster";
 
-    protected override IKeyValueStore CreateStore()
+    private protected override IKeyValueStore CreateStore()
     {
         var (store, id) = (base.CreateStore(), 0UL);
         foreach (var name in new[] { "_/cluster", "_/mine", "_/tokens", "z" })

@@ -90,7 +90,7 @@ public sealed class OperationTests : ApiTest
         Assert.Null(await OperationCase.ValueAsync(_store));
     }
 
-    protected override IKeyValueStore CreateStore() => _store = new(Clock);
+    private protected override IKeyValueStore CreateStore() => _store = new(Clock);
 
     private static Task<ApiAnswer> SendAsync(ApiNode node, Spelling spelling)
     {

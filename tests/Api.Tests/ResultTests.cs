@@ -6,7 +6,7 @@ public sealed class ResultTests : ApiTest
 {
     private readonly ScriptedStore _store = new();
 
-    public static TheoryData<Outcome, int, string> Ends => new()
+    public static TheoryData Ends => new TheoryData<Outcome, int, string>
     {
         { new Outcome.NotApplied("The queue is full."), 503, "not-applied" },
         { new Outcome.InsufficientStorage("The disk of A, B is nearly full."), 507, "insufficient-storage" },
@@ -19,7 +19,7 @@ public sealed class ResultTests : ApiTest
     };
 
     [Theory, MemberData(nameof(Ends))]
-    public async Task Every_outcome_of_a_change_has_its_answer(Outcome end, int status, string name)
+    internal async Task Every_outcome_of_a_change_has_its_answer(Outcome end, int status, string name)
     {
         _store.Write = end;
         List<ApiAnswer> answers = [await Node.SendAsync("POST", "/k?op=increment")];
@@ -148,5 +148,5 @@ public sealed class ResultTests : ApiTest
         Assert.Equal("application/octet-stream", (await GetAsync("/k?raw")).Is(200).ContentType);
     }
 
-    protected override IKeyValueStore CreateStore() => _store;
+    private protected override IKeyValueStore CreateStore() => _store;
 }

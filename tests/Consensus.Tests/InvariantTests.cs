@@ -10,7 +10,7 @@ public sealed class InvariantTests
     private static readonly ReplicaState State = new(2, new(Low, 3));
     private static readonly Register Row = new(High, Held, Tombstone);
 
-    public static TheoryData<string, ReplicaState, Register?> WrongSteps => new()
+    public static TheoryData WrongSteps => new TheoryData<string, ReplicaState, Register?>
     {
         { "clear epoch never falls", State with { Epoch = 1 }, Row },
         { "floor never falls", State with { Floor = new(Low, 2) }, Row },
@@ -24,7 +24,7 @@ public sealed class InvariantTests
 
     [Theory]
     [MemberData(nameof(WrongSteps))]
-    public void A_wrong_step_of_an_acceptor_throws(string rule, ReplicaState state, Register? row) => Assert.Contains(
+    internal void A_wrong_step_of_an_acceptor_throws(string rule, ReplicaState state, Register? row) => Assert.Contains(
         rule,
         Assert.Throws<InvalidOperationException>(
             () => Acceptor.Check(State, Row, new(state, row, Reply.Acceptance.Instance))).Message);

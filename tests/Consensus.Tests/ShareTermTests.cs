@@ -12,7 +12,7 @@ public sealed class ShareTermTests
     private readonly ReplicaState _state =
         Acceptor.On(ReplicaState.Initial, null, Share(Term, ShareScope.NewKeys)).State;
 
-    public static TheoryData<string, Register?> WithoutValue() => new()
+    public static TheoryData WithoutValue() => new TheoryData<string, Register?>
     {
         { "absent", null },
         { "only promised", new(Low, Ballot.None, null) },
@@ -24,7 +24,7 @@ public sealed class ShareTermTests
 
     [Theory]
     [MemberData(nameof(WithoutValue))]
-    public void A_replica_refuses_lower_ballots_for_a_key_without_a_value(string what, Register? row)
+    internal void A_replica_refuses_lower_ballots_for_a_key_without_a_value(string what, Register? row)
     {
         var next = Low.Next();
         var refusal = new Reply.Rejected(Term);

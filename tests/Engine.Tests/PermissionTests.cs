@@ -145,7 +145,7 @@ public sealed class PermissionTests : IDisposable
     [Theory]
     [InlineData(Role.Read, 0)]
     [InlineData(Role.Write, 2)]
-    public async Task Only_the_allowed_retries_of_a_batch_take_room_in_the_retry_log(Role role, int noted)
+    internal async Task Only_the_allowed_retries_of_a_batch_take_room_in_the_retry_log(Role role, int noted)
     {
         var store = new ScriptedStore();
         using var engine = TestEngine.Over(store, _time);

@@ -8,7 +8,7 @@ namespace OrleansKv.Engine.Tests;
 /// <summary>Three real replicas, each with its engine.</summary>
 public abstract class ThreeEngines : IAsyncLifetime
 {
-    protected static Caller Anyone =>
+    private protected static Caller Anyone =>
         new(Grant.Everything("the test"), FrontEndRules.Default) { Arrival = Arrival.Now(TimeProvider.System) };
 
     private readonly TempFolder _folder = new();
@@ -16,7 +16,7 @@ public abstract class ThreeEngines : IAsyncLifetime
     private readonly Dictionary<NodeId, NodeAddress> _addresses = Enumerable.Range(1, 3).ToDictionary(
         number => new NodeId((byte)number), _ => new NodeAddress(FreePorts.NextAddress(), FreePorts.NextAddress()));
 
-    protected StoreEngine[] Engines { get; private set; } = [];
+    private protected StoreEngine[] Engines { get; private set; } = [];
 
     protected virtual bool HasTokens => false;
 

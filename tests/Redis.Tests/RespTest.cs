@@ -10,7 +10,7 @@ using OrleansKv.Redis.Commands;
 namespace OrleansKv.Redis.Tests;
 
 /// <summary>Both front ends of a node in a real server, on free ports of the loopback.</summary>
-public sealed record RespNode(ApiServer Server, string Address, NodeLog Log, MemoryPeer Peer)
+internal sealed record RespNode(ApiServer Server, string Address, NodeLog Log, MemoryPeer Peer)
 {
     public WebApplication App => Server.App;
 
@@ -29,13 +29,13 @@ public abstract class RespTest : IAsyncLifetime
     private readonly List<RespNode> _nodes = [];
     private readonly List<RespClient> _clients = [];
 
-    protected ScriptedWatch Watch { get; } = new();
+    private protected ScriptedWatch Watch { get; } = new();
 
     protected NodeLog Refusals { get; } = new(LogLevel.Warning);
 
     protected NodeLog Warnings { get; } = new(LogLevel.Warning);
 
-    protected LimitOptions Limits { get; } = new();
+    private protected LimitOptions Limits { get; } = new();
 
     /// <summary>Whether the nodes that start from now on keep the order only of commands on the same key.</summary>
     protected bool OrdersByKey { get; set; }
@@ -70,7 +70,7 @@ public abstract class RespTest : IAsyncLifetime
         return await task;
     }
 
-    protected async Task<RespNode> StartAsync(
+    private protected async Task<RespNode> StartAsync(
         IKeyValueStore? store = null, TimeProvider? time = null, ISystemStore? system = null, IWatchable? watch = null)
     {
         time ??= TimeProvider.System;
@@ -106,7 +106,7 @@ public abstract class RespTest : IAsyncLifetime
     }
 
     /// <summary>Two nodes of one store. Their time stands still, so that no limit applies on a busy machine.</summary>
-    protected async Task<RespNode[]> StartTwoAsync()
+    private protected async Task<RespNode[]> StartTwoAsync()
     {
         var time = new FakeTimeProvider(DateTimeOffset.UtcNow);
         var store = new MemoryStore(time);
@@ -114,7 +114,7 @@ public abstract class RespTest : IAsyncLifetime
     }
 
     /// <param name="node">Null: a new one.</param>
-    protected async Task<RespClient> ConnectAsync(RespNode? node = null)
+    private protected async Task<RespClient> ConnectAsync(RespNode? node = null)
     {
         var client = await RespClient.ConnectAsync((node ?? await StartAsync()).Address);
         lock (_clients) _clients.Add(client);
@@ -123,7 +123,7 @@ public abstract class RespTest : IAsyncLifetime
 }
 
 /// <summary>Messages between the nodes of a test.</summary>
-public sealed class MemoryPeer(string name, List<RespNode> nodes) : IPeerMessages
+internal sealed class MemoryPeer(string name, List<RespNode> nodes) : IPeerMessages
 {
     private Func<byte[], Task<byte[]>>? _answer;
 

@@ -11,7 +11,7 @@ using OrleansKv.TestKit.Memory;
 namespace OrleansKv.TestKit;
 
 /// <summary>The product's HTTP API over an engine, in a real server on the loopback address.</summary>
-public sealed class ApiServer(StoreEngine engine) : IAsyncDisposable
+internal sealed class ApiServer(StoreEngine engine) : IAsyncDisposable
 {
     private ListenOptions _listener = null!;
 

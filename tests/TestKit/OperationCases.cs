@@ -8,7 +8,7 @@ namespace OrleansKv.TestKit;
 /// case through their front ends: alone and in a batch, again with the same id, after a lost answer, on an expired key,
 /// and below its feature level.
 /// </summary>
-public static class OperationCases
+internal static class OperationCases
 {
     /// <summary>The media type of text, as it is forwarded.</summary>
     private const string TextType = "19746578742F706C61696E3B20636861727365743D7574662D38";
@@ -120,7 +120,7 @@ public static class OperationCases
 /// <param name="Command">The arguments of kv.</param>
 /// <param name="Line">At the prompt.</param>
 /// <param name="Forwarded">Between peers, in hexadecimal, with the id 0: these bytes must never change.</param>
-public sealed record Spelling(
+internal sealed record Spelling(
     BatchOperation Operation, string Request, string Members, string Command, string Line, string Forwarded)
 {
     public string? IfMatch { get; init; }
@@ -133,7 +133,7 @@ public sealed record Spelling(
 /// <param name="Result">With the revision 0, and an empty reason.</param>
 /// <param name="Answer">A part of the JSON that HTTP answers.</param>
 /// <param name="Output">A part of what kv prints.</param>
-public sealed record OperationCase(
+internal sealed record OperationCase(
     string Name, Spelling Spelling, Value? Before, WriteResult Result, Value? After, int Status, string Answer,
     string Output)
 {

@@ -7,7 +7,7 @@ namespace OrleansKv.TestKit;
 /// Settings for tests that are not about deadlines. With the product's defaults, a cold process on a busy machine may
 /// answer that an operation timed out.
 /// </summary>
-public static class Patient
+internal static class Patient
 {
     public static readonly ReplicationTiming Timing = new(Operation: 20_000, Round: 5000, Suspicion: 10_000);
 

@@ -15,7 +15,7 @@ namespace OrleansKv.Api;
 /// </remarks>
 /// <param name="addresses">host:port of every node of the cluster.</param>
 /// <param name="names">Additional names, such as "*.example.com": "hosts" in the cluster file.</param>
-public sealed class AllowedHosts(IEnumerable<string> addresses, IEnumerable<string> names)
+internal sealed class AllowedHosts(IEnumerable<string> addresses, IEnumerable<string> names)
 {
     private volatile List<StringSegment> _listed = Listed(names);
     private volatile List<StringSegment> _known = Known(addresses);

@@ -8,7 +8,7 @@ namespace OrleansKv.Backups;
 /// Encodes and decodes the records of a backup, which are the same in a file and over HTTP: length, CRC-32C, content.
 /// See FORMAT.md in this folder.
 /// </summary>
-public static class BackupCodec
+internal static class BackupCodec
 {
     /// <summary>The size of a record's header, which holds its length and checksum.</summary>
     public const int HeadBytes = 8;

@@ -4,7 +4,7 @@ namespace OrleansKv.Backups;
 
 /// <summary>Where a backup comes from: a cluster over HTTP, or the engine of this process.</summary>
 /// <remarks>The keys of an application have no prefix, except in a snapshot of the whole store.</remarks>
-public interface IBackupSource
+internal interface IBackupSource
 {
     /// <summary>Reads one page of a point-in-time snapshot of the store.</summary>
     /// <param name="cursor">The cursor of the previous page; null takes a new snapshot.</param>
@@ -25,7 +25,7 @@ public interface IBackupSource
 
 /// <summary>Copies a store into a backup: from a point-in-time snapshot, or on request key by key.</summary>
 /// <param name="application">The application to copy; null copies the whole store.</param>
-public sealed class BackupCopy(IBackupSource source, BackupWriter writer, string? application, TimeProvider time)
+internal sealed class BackupCopy(IBackupSource source, BackupWriter writer, string? application, TimeProvider time)
 {
     /// <summary>How often a snapshot is tried: once at each of three nodes, and once more.</summary>
     private const int MaxCuts = 4;
@@ -154,4 +154,4 @@ public sealed class BackupCopy(IBackupSource source, BackupWriter writer, string
 }
 
 /// <summary>Thrown when the store cannot provide a consistent backup now. No file was written or replaced.</summary>
-public sealed class BackupFailedException(string why) : IOException($"No backup was written, because {why}.");
+internal sealed class BackupFailedException(string why) : IOException($"No backup was written, because {why}.");

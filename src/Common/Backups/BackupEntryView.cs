@@ -4,7 +4,7 @@ namespace OrleansKv.Backups;
 /// An entry's record whose fields are still bytes, for passes over many entries. <see cref="BackupItem.Entry"/> is the
 /// decoded form.
 /// </summary>
-public readonly ref struct BackupEntryView
+internal readonly ref struct BackupEntryView
 {
     /// <summary>The key in UTF-8.</summary>
     public ReadOnlySpan<byte> Key { get; init; }

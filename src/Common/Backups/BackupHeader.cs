@@ -8,7 +8,7 @@ namespace OrleansKv.Backups;
 /// describes the encoding.
 /// </summary>
 /// <param name="Digest">SHA-256 of everything after the header.</param>
-public sealed record BackupHeader(
+internal sealed record BackupHeader(
     Guid ClusterId, DateTimeOffset Started, DateTimeOffset Ended, BackupTotals Totals, ReadOnlyMemory<byte> Digest)
 {
     public const int Bytes = 96;

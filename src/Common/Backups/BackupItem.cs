@@ -1,7 +1,7 @@
 namespace OrleansKv.Backups;
 
 /// <summary>A decoded record of a backup file or page. FORMAT.md describes the encoding.</summary>
-public abstract record BackupItem
+internal abstract record BackupItem
 {
     private BackupItem()
     {
@@ -83,7 +83,7 @@ public abstract record BackupItem
 /// <param name="HighestRevision">
 /// No lower than the revision of any key; 0 if there are none. Restored revisions are above it.
 /// </param>
-public readonly record struct BackupTotals(long Keys, long HighestRevision)
+internal readonly record struct BackupTotals(long Keys, long HighestRevision)
 {
     public BackupTotals With(BackupItem.Entry entry) =>
         this + new BackupTotals(entry.IsDeleted ? 0 : 1, entry.Revision);

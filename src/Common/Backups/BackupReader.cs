@@ -4,7 +4,7 @@ using System.Security.Cryptography;
 namespace OrleansKv.Backups;
 
 /// <summary>Reads a backup file. The digest of the whole file is verified before any record is returned.</summary>
-public sealed class BackupReader : IDisposable
+internal sealed class BackupReader : IDisposable
 {
     private const int Piece = 64 * 1024;
 
@@ -215,7 +215,7 @@ public sealed class BackupReader : IDisposable
 }
 
 /// <summary>Thrown when a file cannot be restored as a backup. The message says why, and what to do.</summary>
-public sealed class BadBackupException(string path, string why)
+internal sealed class BadBackupException(string path, string why)
     : Exception($"'{path}' cannot be restored: {why.TrimEnd('.')}. Use another backup.")
 {
     /// <summary>The first bytes of the rejected file, from which a caller may recognize its actual format.</summary>

@@ -5,7 +5,7 @@ namespace OrleansKv.Backups;
 /// <summary>
 /// The entries of a page of a backup, encoded. They pass from a replica's disk to the file without becoming objects.
 /// </summary>
-public sealed class BackupRecords
+internal sealed class BackupRecords
 {
     private readonly Buffer _buffer = new();
 

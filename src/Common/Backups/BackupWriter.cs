@@ -5,7 +5,7 @@ using System.Security.Cryptography;
 namespace OrleansKv.Backups;
 
 /// <summary>Writes a backup file under a temporary name, and renames it once it is complete and synced.</summary>
-public sealed class BackupWriter : IDisposable
+internal sealed class BackupWriter : IDisposable
 {
     private readonly PartFile _part;
     private readonly FileStream _file;

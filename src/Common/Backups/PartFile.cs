@@ -4,7 +4,7 @@ namespace OrleansKv.Backups;
 /// A file that is written as FILE.kv-part, and renamed to FILE once it is complete. Only its owner can read it, and
 /// only one process at a time writes it. If FILE is a symbolic link, the link's target is replaced.
 /// </summary>
-public sealed class PartFile : IDisposable
+internal sealed class PartFile : IDisposable
 {
     private const string Suffix = ".kv-part";
 

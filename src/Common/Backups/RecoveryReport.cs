@@ -11,6 +11,6 @@ namespace OrleansKv.Backups;
 /// <param name="UnreadableKeys">The names of the first of them, as far as they are known.</param>
 /// <param name="Locks">Keys that a transaction had locked.</param>
 /// <param name="Warning">Why the folder may be far older than the cluster was; null if there is no sign of it.</param>
-public sealed record RecoveryReport(
+internal sealed record RecoveryReport(
     long Keys, long Total, long? Bytes = null, string? Loss = null, long Unreadable = 0,
     IReadOnlyList<string>? UnreadableKeys = null, long Locks = 0, string? Warning = null);

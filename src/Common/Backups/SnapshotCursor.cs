@@ -10,7 +10,7 @@ namespace OrleansKv.Backups;
 /// <param name="Nodes">The replicas that hold those snapshots, as a bit set.</param>
 /// <param name="InApplications">Whether the ordinary keys are done, and those of applications are being read.</param>
 /// <param name="From">The stored keys below this bound are done.</param>
-public sealed record SnapshotCursor(long Cut, uint Nodes, bool InApplications, string From)
+internal sealed record SnapshotCursor(long Cut, uint Nodes, bool InApplications, string From)
 {
     private const int HeadBytes = 8 + 4 + 1;
 

@@ -3,7 +3,7 @@ namespace OrleansKv.Backups;
 /// <summary>
 /// The result of reading one page of a point-in-time backup: the page, or the reason for the failure.
 /// </summary>
-public abstract record SnapshotPage
+internal abstract record SnapshotPage
 {
     private SnapshotPage()
     {

@@ -14,7 +14,7 @@ namespace OrleansKv;
 /// <param name="Hosts">Further names by which clients call the nodes.</param>
 /// <param name="Tls">Null: the nodes have neither encryption nor credentials.</param>
 /// <param name="Redis">The Redis address of nodes that have none of their own.</param>
-public sealed record ClusterFile(
+internal sealed record ClusterFile(
     SortedDictionary<string, NodeAddress> Nodes, JsonElement? Membership = null, IReadOnlyList<string>? Hosts = null,
     ClusterTls? Tls = null, string? Redis = null)
 {
@@ -98,4 +98,4 @@ public sealed record ClusterFile(
     JsonSerializerDefaults.Web, WriteIndented = true, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
 [JsonSerializable(typeof(ClusterFile))]
 [JsonSerializable(typeof(MembershipOptions))]
-public sealed partial class ClusterJson : JsonSerializerContext;
+internal sealed partial class ClusterJson : JsonSerializerContext;

@@ -14,7 +14,7 @@ namespace OrleansKv;
 /// The admin token that a new cluster creates automatically. If null, run 'kv token bootstrap' on the machine of a node
 /// to create one.
 /// </param>
-public sealed record ClusterTls(
+internal sealed record ClusterTls(
     [property: Description("letters, digits, hyphens")] string? Cluster = null,
     [property: Description("a folder")] string Folder = "certs",
     [property: Description("32 printable characters or more"), PasswordPropertyText(true)] string? FirstToken = null)

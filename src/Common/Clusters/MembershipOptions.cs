@@ -9,7 +9,7 @@ namespace OrleansKv;
 /// "quorum" (in the store itself), "System.Data.SQLite" (a file, one machine) or "Npgsql" (PostgreSQL).
 /// </param>
 /// <param name="ConnectionString">The connection string of the database; empty for "quorum".</param>
-public sealed record MembershipOptions(
+internal sealed record MembershipOptions(
     [property: Description("System.Data.SQLite, Npgsql")] string Invariant,
     [property: Description("a connection string"), PasswordPropertyText(true)] string ConnectionString)
 {

@@ -7,7 +7,7 @@ namespace OrleansKv;
 /// <param name="Gateway">Where Orleans clients reach it, host:port; null in a cluster without silos.</param>
 /// <param name="Listen">Where the node listens, if that is not at the addresses at which it is reached.</param>
 /// <param name="Redis">Where it listens for Redis clients, host:port; null: it does not.</param>
-public sealed record NodeAddress(
+internal sealed record NodeAddress(
     string Http, string Peer, string? Silo = null, string? Gateway = null, ListenAddresses? Listen = null,
     string? Redis = null)
 {
@@ -25,5 +25,5 @@ public sealed record NodeAddress(
 /// A node's "listen" section: the IP addresses and ports to bind if they differ from those that others connect to, as
 /// behind NAT.
 /// </summary>
-public sealed record ListenAddresses(
+internal sealed record ListenAddresses(
     string? Http = null, string? Peer = null, string? Silo = null, string? Gateway = null);

@@ -7,7 +7,7 @@ namespace OrleansKv;
 /// The short form of "nodes" in the cluster file: a host name or IP address stands for the addresses of a node at the
 /// default ports, and a list of hosts for the nodes A, B, C and so on. "" keeps the place of a removed node.
 /// </summary>
-public static class ShortNodes
+internal static class ShortNodes
 {
     /// <returns>The nodes in the long form; what is not in the short form is returned as it is.</returns>
     /// <exception cref="FormatException">An entry is not a host. The message follows the name of the file.</exception>

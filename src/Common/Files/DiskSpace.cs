@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 namespace OrleansKv;
 
 /// <summary>The free space and the size of the disk that holds a folder.</summary>
-public readonly record struct DiskSpace(long FreeBytes, long TotalBytes)
+internal readonly record struct DiskSpace(long FreeBytes, long TotalBytes)
 {
     /// <remarks>On Windows, DriveInfo knows only drive letters: neither shares nor disks mounted on a folder.</remarks>
     /// <exception cref="DriveNotFoundException">The folder does not exist.</exception>

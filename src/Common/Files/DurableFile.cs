@@ -7,7 +7,7 @@ namespace OrleansKv;
 /// Writes and renames files so that they survive a power failure. A rename is durable only once the folder is synced,
 /// and could otherwise reach the disk before the file's content.
 /// </summary>
-public static class DurableFile
+internal static class DurableFile
 {
     /// <summary>The suffix of a file that is still being written. A leftover file with that name is deleted.</summary>
     public const string Unfinished = ".new";

@@ -5,7 +5,7 @@ using Microsoft.Win32.SafeHandles;
 namespace OrleansKv;
 
 /// <summary>Tells whether two descriptors or paths lead to the same file, pipe or socket.</summary>
-public static class FileIdentity
+internal static class FileIdentity
 {
     /// <summary>
     /// The leading bytes of <c>struct stat</c> that identify a file. Its layout varies, but always begins with device

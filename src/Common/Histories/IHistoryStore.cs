@@ -4,7 +4,7 @@ namespace OrleansKv;
 /// One node's access to the histories of keys and their policies. The keys of applications include their prefix.
 /// </summary>
 /// <remarks>A result of null means that no majority answered in time.</remarks>
-public interface IHistoryStore
+internal interface IHistoryStore
 {
     /// <summary>Reads the history of a key, linearizably.</summary>
     Task<KeyHistory?> ReadAsync(Key key, CancellationToken cancellationToken);

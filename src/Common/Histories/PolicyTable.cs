@@ -6,7 +6,7 @@ namespace OrleansKv;
 /// The settings that every write must follow: all history policies of a cluster, and the state of its restores. They
 /// share one system key, so that one lease covers both (rule R132). Backups have the table too.
 /// </summary>
-public sealed class PolicyTable
+internal sealed class PolicyTable
 {
     /// <summary>
     /// The system key that stores the policies. It uses an existing system prefix, because a new one could hide keys

@@ -4,7 +4,7 @@ namespace OrleansKv;
 /// The code that tells apart those <see cref="Outcome"/>s of one case that a node handles differently. Peers send the
 /// numbers, so they must not change (src/Consensus/Codec/FORMAT.md).
 /// </summary>
-public enum Cause : byte
+internal enum Cause : byte
 {
     /// <summary>The case says all that a node needs to know.</summary>
     None = 0,

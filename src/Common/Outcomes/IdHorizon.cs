@@ -5,7 +5,7 @@ namespace OrleansKv;
 /// </summary>
 /// <param name="Revision">Changes above this revision are known.</param>
 /// <param name="Time">An upper bound on the recorded times of the forgotten changes.</param>
-public readonly record struct IdHorizon(long Revision, UnixTime Time)
+internal readonly record struct IdHorizon(long Revision, UnixTime Time)
 {
     /// <summary>
     /// Whether the key still remembers the id of every change that was recorded at or after this time.

@@ -5,7 +5,7 @@ namespace OrleansKv;
 /// <see cref="Cause"/>, never by the reason, which is a message for people. A front end calls <see cref="ToResult"/>
 /// to get the <see cref="WriteResult"/> that its client sees.
 /// </summary>
-public abstract record Outcome
+internal abstract record Outcome
 {
     /// <summary>The outcome of a change or a transaction that waited for a lock until its deadline.</summary>
     public static readonly Outcome LockedTooLong =

@@ -3,7 +3,7 @@ namespace OrleansKv;
 /// <summary>
 /// An id by which clients know some of the data: that of a cluster in which they first saw it (rule R177).
 /// </summary>
-public sealed record DataId(Guid Id)
+internal sealed record DataId(Guid Id)
 {
     /// <summary>The only application that the id stands for; null for the whole store.</summary>
     public string? Application { get; init; }

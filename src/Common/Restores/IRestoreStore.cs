@@ -1,7 +1,7 @@
 namespace OrleansKv;
 
 /// <summary>Reads and changes the cluster's <see cref="RestoreState"/>. The node's replica implements it.</summary>
-public interface IRestoreStore
+internal interface IRestoreStore
 {
     /// <summary>The cluster's id; null until this node knows a cluster.</summary>
     Guid? ClusterId { get; }

@@ -12,7 +12,7 @@ namespace OrleansKv;
 /// For each restored application, the number above which its sequences continue. An empty name stands for all keys.
 /// </param>
 /// <param name="Ended">The last restores that have ended, the oldest first, to recognize their late requests.</param>
-public sealed record RestoreState(
+internal sealed record RestoreState(
     IReadOnlyList<UnfinishedRestore> Unfinished, IReadOnlyList<DataId> DataIds,
     IReadOnlyDictionary<string, long> SequenceFloors, IReadOnlyList<EndedRestore> Ended)
 {
@@ -129,10 +129,10 @@ public sealed record RestoreState(
 }
 
 /// <summary>A restore that was finished or abandoned.</summary>
-public sealed record EndedRestore(Guid Id, bool IsFinished);
+internal sealed record EndedRestore(Guid Id, bool IsFinished);
 
 [JsonSourceGenerationOptions(
     JsonSerializerDefaults.Web, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
     RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
 [JsonSerializable(typeof(RestoreState))]
-public sealed partial class RestoreStateJson : JsonSerializerContext;
+internal sealed partial class RestoreStateJson : JsonSerializerContext;

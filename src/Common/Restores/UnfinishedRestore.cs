@@ -9,7 +9,7 @@ namespace OrleansKv;
 /// </param>
 /// <param name="LeftOut">The applications in the backup that are not restored, because the cluster had them.</param>
 /// <param name="DataIds">The ids that the cluster accepts once the restore has finished.</param>
-public sealed record UnfinishedRestore(
+internal sealed record UnfinishedRestore(
     Guid Id, string Source, long Floor, IReadOnlyList<string> Blocked, IReadOnlyList<string> LeftOut,
     IReadOnlyList<DataId> DataIds)
 {

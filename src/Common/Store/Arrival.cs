@@ -6,7 +6,7 @@ namespace OrleansKv;
 /// </summary>
 /// <remarks>The default lies long ago, so a missing stamp overstates an age, which is the safe direction.</remarks>
 /// <param name="Timestamp">The time on the node's monotonic clock.</param>
-public readonly record struct Arrival(long Timestamp)
+internal readonly record struct Arrival(long Timestamp)
 {
     /// <summary>
     /// The client's deadline by this node's wall clock, after which no change is proposed; none if it gave no deadline.

@@ -6,7 +6,7 @@ namespace OrleansKv;
 /// </summary>
 /// <param name="Cursor">Where the next step begins; null after the last.</param>
 /// <param name="Error">Why the step was not taken; null if it was.</param>
-public sealed record FloorStep(string? Cursor, string? Error = null)
+internal sealed record FloorStep(string? Cursor, string? Error = null)
 {
     /// <summary>
     /// The voters that were not reached. Until they learn the new lower bound, they may create keys with revisions

@@ -4,7 +4,7 @@ namespace OrleansKv;
 /// Stores the receipts of commands such as a clear (rule R183). They are system keys, so they survive a clear, and a
 /// full disk accepts them. Every call ends within the timeout of an operation.
 /// </summary>
-public interface ICommandStore
+internal interface ICommandStore
 {
     /// <returns>Found or Absent, both linearizable; Unavailable if no majority answered.</returns>
     Task<ReadResult> GetAsync(OperationId command);

@@ -8,7 +8,7 @@ namespace OrleansKv;
 /// No call lasts longer than the operation timeout. Expected outcomes are results; an exception is a bug or a
 /// canceled wait. A canceled change may have taken effect.
 /// </remarks>
-public interface IKeyValueStore
+internal interface IKeyValueStore
 {
     /// <summary>Reads one key.</summary>
     ValueTask<ReadResult> GetAsync(Key key, Consistency consistency, CancellationToken cancellationToken);

@@ -5,7 +5,7 @@ namespace OrleansKv;
 /// <summary>
 /// The interface through which the engine uses the replicated store. The node's replica implements it.
 /// </summary>
-public interface INodeStore : IKeyValueStore
+internal interface INodeStore : IKeyValueStore
 {
     /// <summary>Applies one change of a key for a client's request.</summary>
     ValueTask<Outcome> ChangeAsync(Key key, Change change, Arrival arrival, CancellationToken cancellationToken);

@@ -4,7 +4,7 @@ namespace OrleansKv;
 /// Carries messages between the nodes' Redis ports over the replicas' connections, without reading or storing them.
 /// Each arrives at most once, and those from one node arrive in the order in which they were sent.
 /// </summary>
-public interface IPeerMessages
+internal interface IPeerMessages
 {
     /// <summary>Sends a message to all peers that are reachable now, and collects their answers.</summary>
     /// <returns>The answers by node, without those that do not listen or fell silent.</returns>

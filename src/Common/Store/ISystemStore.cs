@@ -4,7 +4,7 @@ namespace OrleansKv;
 /// Reads and writes system keys, which hold the store's own settings. No client sees them, and a clear leaves them
 /// alone.
 /// </summary>
-public interface ISystemStore
+internal interface ISystemStore
 {
     /// <returns>Found or Absent, both linearizable; Unavailable if no majority answered.</returns>
     Task<ReadResult> GetAsync(string name, CancellationToken cancellationToken);

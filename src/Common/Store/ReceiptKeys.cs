@@ -4,7 +4,7 @@ namespace OrleansKv;
 /// The keys whose tombstones hold the results of requests, for their repeats (rule R180). They never have a value, and
 /// lie in the reserved range, where no client can write.
 /// </summary>
-public static class ReceiptKeys
+internal static class ReceiptKeys
 {
     private const string Prefix = Key.SystemPrefix + "receipts/";
 

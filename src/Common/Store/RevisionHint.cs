@@ -5,7 +5,7 @@ namespace OrleansKv;
 /// revision. So a hint can be compared, but cannot become a <see cref="Condition"/> (rule R162). The default stands for
 /// a key without an entry.
 /// </summary>
-public readonly struct RevisionHint(long revision)
+internal readonly struct RevisionHint(long revision)
 {
     private readonly long _revision = revision;
 

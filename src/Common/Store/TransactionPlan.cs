@@ -10,7 +10,7 @@ namespace OrleansKv;
 /// called again with newer states, so it must have no side effects. Operations that wait for these keys abort the
 /// transaction after a second.
 /// </param>
-public sealed record TransactionPlan(
+internal sealed record TransactionPlan(
     IReadOnlyList<Key> Keys, IReadOnlySet<int> MayWrite,
     Func<IReadOnlyList<KeyState>, UnixTime, ValueTask<TransactionDecision>> Decide)
 {
@@ -87,7 +87,7 @@ public sealed record TransactionPlan(
 }
 
 /// <summary>How a transaction behaves when other transactions need the same keys.</summary>
-public enum Sharing
+internal enum Sharing
 {
     /// <summary>The transaction may run in a group with others, and is retried until its deadline.</summary>
     Usual,
@@ -104,7 +104,7 @@ public enum Sharing
 /// <summary>The state of a key as a transaction sees it. A value past its expiry counts as absent.</summary>
 /// <param name="Value">Null if the key has no value.</param>
 /// <param name="Revision">The key's current revision. An update increments it.</param>
-public sealed record KeyState(Value? Value, long Revision, UnixTime Expiry, KeyVersion Version)
+internal sealed record KeyState(Value? Value, long Revision, UnixTime Expiry, KeyVersion Version)
 {
     /// <summary>
     /// The result that the last change stored in this key's tombstone, to answer a retry until the key is erased.
@@ -127,14 +127,14 @@ public sealed record KeyState(Value? Value, long Revision, UnixTime Expiry, KeyV
 /// written, this holds only for half of timing.grace: after that, it may have been created, deleted and erased.
 /// </summary>
 /// <param name="Revision">0: no change of the key is known.</param>
-public readonly record struct KeyVersion(long Epoch, long Revision);
+internal readonly record struct KeyVersion(long Epoch, long Revision);
 
 /// <summary>The writes that a transaction has decided on.</summary>
 /// <param name="Updates">At most one for each key.</param>
 /// <param name="Receipt">
 /// The result to store for a retry. Used only if the request has a fingerprint and there are updates.
 /// </param>
-public sealed record TransactionDecision(IReadOnlyList<KeyUpdate> Updates, ReadOnlyMemory<byte> Receipt = default)
+internal sealed record TransactionDecision(IReadOnlyList<KeyUpdate> Updates, ReadOnlyMemory<byte> Receipt = default)
 {
     public static readonly TransactionDecision None = new([]);
 
@@ -148,7 +148,7 @@ public sealed record TransactionDecision(IReadOnlyList<KeyUpdate> Updates, ReadO
 /// <summary>A transaction's write of one key.</summary>
 /// <param name="Index">The index of the key in the plan.</param>
 /// <param name="Value">Null: the key is deleted.</param>
-public readonly record struct KeyUpdate(int Index, Value? Value, UnixTime Expiry = default)
+internal readonly record struct KeyUpdate(int Index, Value? Value, UnixTime Expiry = default)
 {
     /// <summary>A result that this key stores for retries, instead of the result of the whole transaction.</summary>
     public Value? Receipt { get; init; }

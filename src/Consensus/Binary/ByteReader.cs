@@ -6,7 +6,7 @@ namespace OrleansKv.Consensus.Binary;
 
 /// <summary>Reads what <see cref="ByteWriter"/> wrote. Every length is checked before it is used.</summary>
 /// <exception cref="CodecException">Thrown by every method: the bytes are not in the format.</exception>
-public ref struct ByteReader(ReadOnlySpan<byte> bytes)
+internal ref struct ByteReader(ReadOnlySpan<byte> bytes)
 {
     private const string TooShort = "The data is truncated.";
     private const string NotUtf8 = "A text is not UTF-8.";

@@ -5,7 +5,7 @@ using System.Text;
 namespace OrleansKv.Consensus.Binary;
 
 /// <summary>Appends the primitives of FORMAT.md to a growing array: LEB128 numbers, length-prefixed bytes.</summary>
-public sealed class ByteWriter(int capacity = 256)
+internal sealed class ByteWriter(int capacity = 256)
 {
     public const int GuidBytes = 16;
 

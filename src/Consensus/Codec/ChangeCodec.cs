@@ -7,7 +7,7 @@ namespace OrleansKv.Consensus.Codec;
 /// An <see cref="OutcomeLookup"/> is encoded as a delete whose fence is marked as closing. The amount of an increment
 /// and the length limit of an append share one field.
 /// </remarks>
-public static class ChangeCodec
+internal static class ChangeCodec
 {
     /// <summary>A flag in the kind byte: the time of the first attempt follows.</summary>
     private const byte IsRetry = 0x80;

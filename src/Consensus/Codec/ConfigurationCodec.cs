@@ -7,7 +7,7 @@ namespace OrleansKv.Consensus.Codec;
 /// Encodes and decodes cluster configurations, for the peer handshake and the disk alike. A configuration that has only
 /// the cluster's original disks uses the older, shorter format.
 /// </summary>
-public static class ConfigurationCodec
+internal static class ConfigurationCodec
 {
     /// <summary>
     /// A flag in the voter count: each voter is followed by its joining epoch, and the list by a <c>Following</c> tag.

@@ -5,7 +5,7 @@ namespace OrleansKv.Consensus.Codec;
 /// <summary>
 /// Encodes and decodes keys, ballots, entries and registers, in the same format for the wire and the disk.
 /// </summary>
-public static class EntryCodec
+internal static class EntryCodec
 {
     private const byte HasValue = 1;
     private const byte HasSinceTime = 2;
@@ -124,7 +124,7 @@ public static class EntryCodec
 }
 
 /// <summary>The parts of an encoded entry that a backup stores.</summary>
-public readonly ref struct PlainEntry
+internal readonly ref struct PlainEntry
 {
     public long Revision { get; init; }
 

@@ -3,7 +3,7 @@ using OrleansKv.Consensus.Binary;
 namespace OrleansKv.Consensus.Codec;
 
 /// <summary>Encodes and decodes the locks, lock requests and commit records of transactions.</summary>
-public static class LockCodec
+internal static class LockCodec
 {
     private const byte HasValue = 1;
     private const byte HasLogRevision = 2;

@@ -2,7 +2,7 @@ using OrleansKv.Consensus.Binary;
 
 namespace OrleansKv.Consensus.Codec;
 
-public static class ReplyCodec
+internal static class ReplyCodec
 {
     private enum Kind : byte
     {

@@ -2,7 +2,7 @@ using OrleansKv.Consensus.Binary;
 
 namespace OrleansKv.Consensus.Codec;
 
-public static class RequestCodec
+internal static class RequestCodec
 {
     private enum Kind : byte
     {

@@ -1,7 +1,7 @@
 namespace OrleansKv.Consensus;
 
 /// <summary>One attempt at a client's change or transaction, with what the proposing node knows about it.</summary>
-public sealed record ChangeAttempt(Change Change) : WriteCommand(UnixTime.None, HistoryCut.None)
+internal sealed record ChangeAttempt(Change Change) : WriteCommand(UnixTime.None, HistoryCut.None)
 {
     /// <summary>
     /// Limits the ballots under which this attempt may be applied; null: no limit. It comes from the

@@ -1,7 +1,7 @@
 namespace OrleansKv.Consensus;
 
 /// <summary>What each operation does to an entry: docs/internals/protocol/registers.md, Computed changes.</summary>
-public static class ChangeRules
+internal static class ChangeRules
 {
     /// <summary>Whether the condition holds for the current entry.</summary>
     public static bool Holds(this Condition condition, Entry entry) => condition.HoldsFor(entry.Value, entry.Revision);

@@ -10,7 +10,7 @@ namespace OrleansKv.Consensus;
 /// <param name="Mark">
 /// A lower bound for the time that is recorded with the change's id. It holds even if the clocks are wrong.
 /// </param>
-public sealed record Fence(long Counter, long Epoch, UnixTime Mark)
+internal sealed record Fence(long Counter, long Epoch, UnixTime Mark)
 {
     public bool Admits(long counter, long epoch) => counter <= Counter && epoch == Epoch;
 }

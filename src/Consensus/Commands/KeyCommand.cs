@@ -4,7 +4,7 @@ namespace OrleansKv.Consensus;
 /// An operation that a proposer performs on its key's entry. Only a <see cref="LockStep"/> or an
 /// <see cref="IForwardable"/> can be sent to a peer; every other command stays at the node that created it.
 /// </summary>
-public abstract record KeyCommand
+internal abstract record KeyCommand
 {
     /// <summary>
     /// Wraps a change that needs no fence, history policy or retry log, such as the write of a transaction's commit
@@ -21,7 +21,7 @@ public abstract record KeyCommand
 /// entry stores it with the operation id, to judge later retries: see <see cref="RetryChecks"/> (rule R60).
 /// </param>
 /// <param name="HistoryLoss">Why the key loses its history; none if it keeps the history (rule R135).</param>
-public abstract record WriteCommand(UnixTime LastSentBy, HistoryCut HistoryLoss) : KeyCommand
+internal abstract record WriteCommand(UnixTime LastSentBy, HistoryCut HistoryLoss) : KeyCommand
 {
     /// <summary>The history policy of the key (rule R131); null: not looked up, or the cluster never had one.</summary>
     internal HistoryRule? Policy { get; init; }

@@ -4,7 +4,7 @@ namespace OrleansKv.Consensus;
 /// A command that any node may send to the owner of a key, and may repeat: taking or releasing a transaction lock, or
 /// purging the history.
 /// </summary>
-public abstract record LockStep : KeyCommand
+internal abstract record LockStep : KeyCommand
 {
     private LockStep()
     {

@@ -3,7 +3,7 @@ namespace OrleansKv.Consensus;
 /// <summary>What a transaction writes to one key.</summary>
 /// <param name="Value">Null: the key is deleted.</param>
 /// <param name="Change">The id and result that the entry will keep, with the key's new revision (rule R102).</param>
-public sealed record LockedWrite(Value? Value, long ExpiresAt, AppliedChange Change)
+internal sealed record LockedWrite(Value? Value, long ExpiresAt, AppliedChange Change)
 {
     /// <summary>The value for <see cref="Entry.LogRevision"/>; 0 if the transaction is not a retry.</summary>
     public long LogRevision { get; init; }

@@ -9,7 +9,7 @@ namespace OrleansKv.Consensus;
 /// An upper bound for when the applied attempt was sent, in Unix milliseconds (rule R60); 0: not recorded.
 /// <see cref="RetryChecks"/> has an example.
 /// </param>
-public readonly record struct AppliedChange(
+internal readonly record struct AppliedChange(
     OperationId Id, long Revision, bool Created, uint Fingerprint, long? Number = null, long SentBy = 0)
 {
     public bool ReturnedValue { get; init; }

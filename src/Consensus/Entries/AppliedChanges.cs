@@ -10,7 +10,7 @@ namespace OrleansKv.Consensus;
 /// replicas never decode them, and the bytes take a third of the memory of objects.
 /// </summary>
 [CollectionBuilder(typeof(AppliedChanges), nameof(Create))]
-public sealed class AppliedChanges : IEnumerable<AppliedChange>, IEquatable<AppliedChanges>
+internal sealed class AppliedChanges : IEnumerable<AppliedChange>, IEquatable<AppliedChanges>
 {
     public static readonly AppliedChanges None = new(0, 0, default);
 

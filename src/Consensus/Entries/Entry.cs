@@ -14,7 +14,7 @@ namespace OrleansKv.Consensus;
 /// </param>
 /// <param name="Since">Every change with a revision above this one has its id in <paramref name="Applied"/>.</param>
 /// <param name="Applied">The last changes, oldest first, at most <see cref="Limits.AppliedChanges"/>.</param>
-public sealed record Entry(
+internal sealed record Entry(
     long Epoch,
     long Revision,
     Value? Value,

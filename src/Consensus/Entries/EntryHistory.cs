@@ -9,7 +9,7 @@ namespace OrleansKv.Consensus;
 /// <param name="Current">
 /// The last change. Its revision is that of the entry, unless a restore has raised the revision of a tombstone.
 /// </param>
-public sealed record EntryHistory(RevisionStamp Current, PastRevisions Past)
+internal sealed record EntryHistory(RevisionStamp Current, PastRevisions Past)
 {
     private static readonly HistoryRule NoRule = new(0, 0, 0);
 

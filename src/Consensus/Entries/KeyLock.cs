@@ -6,7 +6,7 @@ namespace OrleansKv.Consensus;
 /// <param name="ArrivedAt">
 /// When the transaction's request arrived, in Unix milliseconds; the same for all executions. Only sets priority.
 /// </param>
-public sealed record KeyLock(SlotExecution Execution, long ArrivedAt)
+internal sealed record KeyLock(SlotExecution Execution, long ArrivedAt)
 {
     /// <summary>
     /// The most revisions that the key may gain when this lock is released: 1 to <see cref="Limits.BatchChanges"/>
@@ -27,7 +27,7 @@ public sealed record KeyLock(SlotExecution Execution, long ArrivedAt)
 /// Identifies an execution (one attempt of a transaction to lock and commit) by its slot, the system key that will hold
 /// its commit record. The execution is undecided while the slot has this revision.
 /// </summary>
-public readonly record struct SlotExecution(NodeId Node, int Slot, long Revision)
+internal readonly record struct SlotExecution(NodeId Node, int Slot, long Revision)
 {
     /// <summary>The number of slots per node, which limits the node's concurrent executions.</summary>
     public const int Slots = 64;

@@ -6,7 +6,7 @@ namespace OrleansKv.Consensus;
 /// The revisions that an entry keeps besides its own, oldest first (rule R130). They are kept encoded, as on the wire
 /// and on disk. Successive lists share one buffer, so adding a revision and dropping the oldest copy nothing.
 /// </summary>
-public sealed class PastRevisions : IEquatable<PastRevisions>
+internal sealed class PastRevisions : IEquatable<PastRevisions>
 {
     public static readonly PastRevisions None = new(new([], 0), 0, 0, 0);
 
@@ -192,7 +192,7 @@ public sealed class PastRevisions : IEquatable<PastRevisions>
 
 /// <summary>The state of a key after one of its earlier changes.</summary>
 /// <param name="Value">Null if the key was deleted or, if it has an expiry time, expired (rule R26).</param>
-public readonly record struct PastRevision(RevisionStamp Stamp, Value? Value, long ExpiresAt)
+internal readonly record struct PastRevision(RevisionStamp Stamp, Value? Value, long ExpiresAt)
 {
     public KeyRevision ToKeyRevision() => new(
         Stamp.Revision,

@@ -4,7 +4,7 @@ namespace OrleansKv.Consensus;
 
 /// <summary>The revision that a change gave its key, and when.</summary>
 /// <param name="Time">Unix milliseconds; 0: not recorded.</param>
-public readonly record struct RevisionStamp(long Revision, long Time)
+internal readonly record struct RevisionStamp(long Revision, long Time)
 {
     /// <summary>The end of the year 9999.</summary>
     internal const long LastTime = 253_402_300_799_999;

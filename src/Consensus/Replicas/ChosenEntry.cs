@@ -3,12 +3,12 @@ namespace OrleansKv.Consensus;
 /// <summary>The latest entry that a majority has accepted under a proposer's current term (rule R123).</summary>
 /// <param name="Ballot">The ballot under which a majority accepted it.</param>
 /// <param name="Entry">The entry; omitted if the reader already gets it from a replica.</param>
-public sealed record ChosenEntry(Ballot Ballot, Entry? Entry);
+internal sealed record ChosenEntry(Ballot Ballot, Entry? Entry);
 
 /// <summary>A read that asks a proposer for its <see cref="ChosenEntry"/>.</summary>
 /// <param name="epoch">The clear epoch in which the reader counts replies.</param>
 /// <param name="configurationEpoch">The epoch of the voter configuration in which it counts them.</param>
-public abstract class ChosenQuery(long epoch, long configurationEpoch)
+internal abstract class ChosenQuery(long epoch, long configurationEpoch)
 {
     public long Epoch => epoch;
 

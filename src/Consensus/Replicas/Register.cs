@@ -3,7 +3,7 @@ namespace OrleansKv.Consensus;
 /// <summary>The durable state of one key on one replica.</summary>
 /// <param name="Promised">Lower ballots are rejected. Never decreases.</param>
 /// <param name="Accepted">The ballot of the entry; never above promised. None: the register is only promised.</param>
-public sealed record Register(Ballot Promised, Ballot Accepted, Entry? Entry)
+internal sealed record Register(Ballot Promised, Ballot Accepted, Entry? Entry)
 {
     private static readonly Value Unread = new(ReadOnlyMemory<byte>.Empty, Value.Binary);
 

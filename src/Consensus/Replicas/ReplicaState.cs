@@ -2,7 +2,7 @@ namespace OrleansKv.Consensus;
 
 /// <summary>A replica's durable state besides its registers.</summary>
 /// <param name="Epoch">The clear epoch; never decreases.</param>
-public readonly record struct ReplicaState(long Epoch, Floor Floor)
+internal readonly record struct ReplicaState(long Epoch, Floor Floor)
 {
     private readonly SharePromises? _shares;
 
@@ -28,4 +28,4 @@ public readonly record struct ReplicaState(long Epoch, Floor Floor)
 /// The highest ballot and revision of all erased rows: an absent key counts as promised at the ballot, so that
 /// erasing forgets no promise and no revision (rules R2 and R27). A clear may raise the revision further (rule R42).
 /// </summary>
-public readonly record struct Floor(Ballot Ballot, long Revision);
+internal readonly record struct Floor(Ballot Ballot, long Revision);

@@ -1,7 +1,7 @@
 namespace OrleansKv.Consensus;
 
 /// <summary>The answer of an acceptor. It is sent only after the state it describes is on disk (rule R5).</summary>
-public abstract record Reply
+internal abstract record Reply
 {
     private Reply()
     {

@@ -5,7 +5,7 @@ namespace OrleansKv.Consensus;
 /// </summary>
 /// <param name="Accepted">The ballot of the entry; none if the replica has no entry.</param>
 /// <param name="Reconciled">The replica's <see cref="ReplicaState.Reconciled"/>, read no later than the entry.</param>
-public readonly record struct ReportedEntry(Ballot Accepted, Ballot Reconciled)
+internal readonly record struct ReportedEntry(Ballot Accepted, Ballot Reconciled)
 {
     /// <summary>
     /// Whether another replica's entry is not needed, although its ballot is higher. Below its reconciled ballot, this

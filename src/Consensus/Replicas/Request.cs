@@ -3,7 +3,7 @@ namespace OrleansKv.Consensus;
 /// <summary>
 /// A request of a proposer or reader to an acceptor. It carries the clear epoch of the sender (rule R22).
 /// </summary>
-public abstract record Request(long Epoch)
+internal abstract record Request(long Epoch)
 {
     private Request() : this(0)
     {

@@ -6,7 +6,7 @@ namespace OrleansKv.Consensus;
 /// The promises that a replica has made for many keys at a time: for each voter, the newest term that covers the keys
 /// which that voter owns by rendezvous hashing over all voters (rule R56).
 /// </summary>
-public sealed class SharePromises : IEquatable<SharePromises>
+internal sealed class SharePromises : IEquatable<SharePromises>
 {
     public static readonly SharePromises None = new(default, [], default);
 

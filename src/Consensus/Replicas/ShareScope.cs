@@ -4,7 +4,7 @@ namespace OrleansKv.Consensus;
 /// Which of a node's keys a <see cref="ShareTerm"/> covers. This release prepares only <see cref="AllKeys"/>. Release
 /// 0.6 requests the other scopes below feature level 5, and older disks still hold such promises.
 /// </summary>
-public enum ShareScope
+internal enum ShareScope
 {
     AllKeys,
 

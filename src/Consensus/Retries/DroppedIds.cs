@@ -13,7 +13,7 @@ namespace OrleansKv.Consensus;
 /// Every accept of a busy key adds to it, so it consists of a few blocks of bytes and gives the collector no work. A
 /// block is read from its end: each record has the key, the encoded changes, and then a <see cref="Trailer"/>.
 /// </remarks>
-public sealed class DroppedIds
+internal sealed class DroppedIds
 {
     /// <summary>
     /// Milliseconds for which a change may be looked for: the .NET client retries for 10 s, and a node adds 6 s to the

@@ -23,7 +23,7 @@ namespace OrleansKv.Consensus;
 /// dropped, so the retry is applied. If SinceTime is 94 or later, the replicas' <see cref="DroppedIds"/> must find the
 /// id or cover the gap; otherwise the outcome is "forgotten".
 /// </remarks>
-public static class RetryChecks
+internal static class RetryChecks
 {
     /// <summary>Whether the applied change is this request, and not a different one with the same id.</summary>
     public static bool IsRequestOf(this Change change, AppliedChange applied) =>

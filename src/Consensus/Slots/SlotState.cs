@@ -9,7 +9,7 @@ namespace OrleansKv.Consensus.Slots;
 /// Even a large record takes one slot. Otherwise every reader, backup and recovery would have to join its parts.
 /// </remarks>
 /// <param name="Record">The writes that the execution at the previous revision committed; empty if none.</param>
-public sealed record SlotState(long Revision, IReadOnlyDictionary<Key, LockedWrite> Record)
+internal sealed record SlotState(long Revision, IReadOnlyDictionary<Key, LockedWrite> Record)
 {
     /// <summary>The value of a commit-record key that holds no commit record.</summary>
     public static readonly Value Empty = new(ReadOnlyMemory<byte>.Empty, Value.Binary);

@@ -9,7 +9,7 @@ namespace OrleansKv.Consensus;
 /// 0 for the prepare, 1 and up for the accepts of the term. A <see cref="ShareTerm"/> (rule R56) is subdivided: each
 /// key that is claimed under it gets the next <see cref="TermLength"/> numbers as its own term.
 /// </param>
-public readonly record struct Ballot(long Counter, NodeId Node, long Boot, long Seq) : IComparable<Ballot>
+internal readonly record struct Ballot(long Counter, NodeId Node, long Boot, long Seq) : IComparable<Ballot>
 {
     /// <summary>The sequence numbers in one term: one for its prepare, and the rest for its accepts.</summary>
     public const long TermLength = 1 << 20;

@@ -4,7 +4,7 @@ namespace OrleansKv.Consensus;
 /// Says which clear epoch applies to a key. Each clear of the store begins a new epoch, but system keys stay in a fixed
 /// one (rule R50). Every comparison of an entry's epoch with a replica's goes through this class.
 /// </summary>
-public static class ClearEpochs
+internal static class ClearEpochs
 {
     /// <summary>The fixed epoch of the keys that survive a clear. The epochs of ordinary keys start at 1.</summary>
     public const long OfSystemKeys = 0;

@@ -7,7 +7,7 @@ namespace OrleansKv.Consensus;
 /// </summary>
 /// <param name="ConfigurationEpoch">1 when the cluster is formed; incremented twice by a change of the voters.</param>
 /// <param name="Voters">Ordered by name. In a joint configuration, those from before the change (rule R71).</param>
-public sealed record ClusterConfiguration(
+internal sealed record ClusterConfiguration(
     Guid ClusterId, long ConfigurationEpoch, ImmutableArray<Voter> Voters)
 {
     /// <summary>The future voters while a change of voters is in progress, ordered by name; otherwise empty.</summary>
@@ -102,7 +102,7 @@ public sealed record ClusterConfiguration(
 /// <param name="DiskId">
 /// The random id of the disk of the voter; another disk with the same node name has no vote (rule R36).
 /// </param>
-public sealed record Voter(NodeId Node, Guid DiskId)
+internal sealed record Voter(NodeId Node, Guid DiskId)
 {
     /// <summary>The epoch of the first configuration in which the disk has a vote.</summary>
     public long Joined { get; init; } = 1;

@@ -4,7 +4,7 @@ namespace OrleansKv.Consensus;
 /// The system keys that record an administrator's decisions. A change of such a key takes effect promptly or never,
 /// even if only an unreachable node has stored it (rules R163 to R166).
 /// </summary>
-public static class ControlKeys
+internal static class ControlKeys
 {
     private const string SuccessorPrefix = "_/membership/.next/";
 

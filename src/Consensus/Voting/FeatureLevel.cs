@@ -4,7 +4,7 @@ namespace OrleansKv.Consensus;
 /// The versions of the formats that nodes send and store (rule R59). A release opens disks of all levels up to its own,
 /// but votes only from <see cref="Oldest"/> on. docs/internals/protocol/versions.md lists them.
 /// </summary>
-public static class FeatureLevel
+internal static class FeatureLevel
 {
     /// <summary>The level assumed for a disk or a release that states none.</summary>
     public const int First = 1;

@@ -4,7 +4,7 @@ namespace OrleansKv.Consensus;
 /// What the proposers of one process share: the allocator of terms, the clear epoch of the replica, and the
 /// configuration.
 /// </summary>
-public interface ITermSource
+internal interface ITermSource
 {
     /// <summary>Allocates a new term, above every observed ballot.</summary>
     Ballot NewTerm();

@@ -3,7 +3,7 @@ using System.Numerics;
 namespace OrleansKv.Consensus;
 
 /// <summary>A set of nodes as a bit mask, in which bit n stands for node number n.</summary>
-public readonly record struct NodeSet(uint Bits)
+internal readonly record struct NodeSet(uint Bits)
 {
     public static NodeSet Of(IEnumerable<NodeId> nodes) =>
         new(nodes.Aggregate(0u, (bits, node) => bits | (1u << node.Number)));

@@ -5,7 +5,7 @@ namespace OrleansKv.Consensus;
 /// old and the new voters (rule R71). A round keeps one quorum, so it never mixes configurations (rule R45).
 /// </summary>
 /// <param name="New">The new voters; equal to <paramref name="Old"/> in a stable configuration.</param>
-public sealed record Quorum(long ConfigurationEpoch, VoterSet Old, VoterSet New)
+internal sealed record Quorum(long ConfigurationEpoch, VoterSet Old, VoterSet New)
 {
     /// <summary>The quorum of a stable configuration.</summary>
     public static Quorum Of(NodeSet voters, long configurationEpoch) =>
@@ -29,7 +29,7 @@ public sealed record Quorum(long ConfigurationEpoch, VoterSet Old, VoterSet New)
 /// <param name="Replaced">
 /// Names that now belong to another disk. They still add to the size of the set, but no answer counts for them.
 /// </param>
-public readonly record struct VoterSet(NodeSet Names, NodeSet Replaced = default)
+internal readonly record struct VoterSet(NodeSet Names, NodeSet Replaced = default)
 {
     public NodeSet Counted => Names - Replaced;
 

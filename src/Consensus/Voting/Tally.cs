@@ -1,7 +1,7 @@
 namespace OrleansKv.Consensus;
 
 /// <summary>Counts the replies of one round, each voter once.</summary>
-public sealed class Tally(Quorum quorum)
+internal sealed class Tally(Quorum quorum)
 {
     private NodeSet _yes;
     private NodeSet _no;

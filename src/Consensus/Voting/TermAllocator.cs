@@ -7,7 +7,7 @@ namespace OrleansKv.Consensus;
 /// <param name="boot">
 /// The boot number for new terms, which depends on the configuration in which the disk got its vote (rule R44).
 /// </param>
-public sealed class TermAllocator(NodeId node, Func<long> boot)
+internal sealed class TermAllocator(NodeId node, Func<long> boot)
 {
     private long _counter;
 

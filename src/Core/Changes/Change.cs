@@ -1,7 +1,7 @@
 namespace OrleansKv;
 
 /// <summary>One change of one key, as a client requested it.</summary>
-public sealed record Change
+internal sealed record Change
 {
     /// <summary>
     /// Creates a put, or a delete if the value is null. Set <see cref="Kind"/> for any other operation.

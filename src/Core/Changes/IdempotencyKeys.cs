@@ -8,7 +8,7 @@ namespace OrleansKv;
 /// Derives the operation id and fingerprint by which a client's retry is recognized. All attempts have the same id,
 /// whether they arrive over HTTP or Orleans.
 /// </summary>
-public static class IdempotencyKeys
+internal static class IdempotencyKeys
 {
     /// <summary>The longest idempotency key, in characters.</summary>
     public const int MaxLength = 255;

@@ -4,7 +4,7 @@ namespace OrleansKv;
 /// The unique id of a change, by which retries are recognized. A node generates it, or it is the hash of a client's
 /// idempotency key. The highest bit tells the two kinds apart, so they never collide.
 /// </summary>
-public readonly record struct OperationId(ulong High, ulong Low)
+internal readonly record struct OperationId(ulong High, ulong Low)
 {
     private const ulong FromClient = 1UL << 63;
 

@@ -4,7 +4,7 @@ namespace OrleansKv;
 /// <param name="start">
 /// A random id, new for each process. A restart counter would not be unique, since it resets with the data folder.
 /// </param>
-public sealed class OperationIdAllocator(NodeId node, Guid start)
+internal sealed class OperationIdAllocator(NodeId node, Guid start)
 {
     private readonly long _start = (long)(BitConverter.ToUInt64(start.ToByteArray()) & ((1UL << 55) - 1));
     private long _counter;

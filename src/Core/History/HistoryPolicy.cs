@@ -12,7 +12,7 @@ namespace OrleansKv;
 /// How long a revision is kept after it was replaced: 1 s to 100 years. If null, there is no limit while the key has a
 /// value, and the limit is <see cref="Limits.DeletedHistoryAge"/> after its deletion.
 /// </param>
-public sealed record HistoryPolicy(string Prefix, int Count, TimeSpan? Age = null)
+internal sealed record HistoryPolicy(string Prefix, int Count, TimeSpan? Age = null)
 {
     /// <summary>
     /// The application whose keys the policy covers; null for the ordinary keys. Set when policies are listed.

@@ -12,7 +12,7 @@ namespace OrleansKv;
 /// Not thread-safe. A direct-mapped table of hashes, 8 bytes per key: a key may be forgotten early or, rarely, mistaken
 /// for another. Either only causes a poor caching decision.
 /// </remarks>
-public sealed class GhostKeys
+internal sealed class GhostKeys
 {
     private readonly int[] _hashes;
 

@@ -6,7 +6,7 @@ namespace OrleansKv;
 /// A key: non-empty, valid Unicode, at most <see cref="Limits.KeyBytes"/> bytes of UTF-8. Keys that begin with "_/" are
 /// reserved for the store itself, and clients cannot create them.
 /// </summary>
-public readonly record struct Key
+internal readonly record struct Key
 {
     /// <summary>What every system key begins with (rules R50 and R51).</summary>
     internal const string SystemPrefix = "_/";
@@ -125,7 +125,7 @@ public readonly record struct Key
 }
 
 /// <summary>Why a text is not a key.</summary>
-public enum KeyError
+internal enum KeyError
 {
     /// <summary>The text is a key.</summary>
     None,
@@ -144,7 +144,7 @@ public enum KeyError
 }
 
 /// <summary>The messages of <see cref="KeyError"/>.</summary>
-public static class KeyErrors
+internal static class KeyErrors
 {
     /// <summary>Describes the error.</summary>
     /// <returns>A sentence for the user; empty for <see cref="KeyError.None"/>.</returns>

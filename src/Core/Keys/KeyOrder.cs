@@ -5,7 +5,7 @@ namespace OrleansKv;
 /// UTF-16 code units sort the same way, except that surrogates (code points above U+FFFF) must sort after U+E000
 /// to U+FFFF.
 /// </remarks>
-public sealed class KeyOrder : IComparer<string>
+internal sealed class KeyOrder : IComparer<string>
 {
     /// <summary>The singleton instance.</summary>
     public static readonly KeyOrder Instance = new();

@@ -4,7 +4,7 @@ namespace OrleansKv;
 /// <param name="Keys">In the order of their UTF-8 bytes, or in the reverse order if that was requested.</param>
 /// <param name="Cursor">Where the next page starts; null if this is the last page.</param>
 /// <param name="Error">Set when no majority answered in time; the page is then empty.</param>
-public sealed record ListResult(IReadOnlyList<ListedKey> Keys, string? Cursor, string? Error = null)
+internal sealed record ListResult(IReadOnlyList<ListedKey> Keys, string? Cursor, string? Error = null)
 {
     private readonly long? _count;
 
@@ -17,4 +17,4 @@ public sealed record ListResult(IReadOnlyList<ListedKey> Keys, string? Cursor, s
 }
 
 /// <summary>A key in a listing, with its value, revision and expiry.</summary>
-public sealed record ListedKey(Key Key, ReadResult.Found Entry);
+internal sealed record ListedKey(Key Key, ReadResult.Found Entry);

@@ -4,7 +4,7 @@ namespace OrleansKv;
 /// A node's name: one letter, A to Z. It takes one byte in every ballot, where alphabetical order breaks ties. Nodes
 /// have no separate display names, because logs and tables would then disagree.
 /// </summary>
-public readonly record struct NodeId(byte Number) : IComparable<NodeId>
+internal readonly record struct NodeId(byte Number) : IComparable<NodeId>
 {
     /// <summary>The highest node number, that of Z; A is 1.</summary>
     public const byte Last = 26;

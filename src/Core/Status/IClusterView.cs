@@ -1,7 +1,7 @@
 namespace OrleansKv;
 
 /// <summary>What a node knows about itself and the other nodes.</summary>
-public interface IClusterView
+internal interface IClusterView
 {
     /// <summary>The current status of the cluster, as this node sees it.</summary>
     ClusterStatus Status { get; }

@@ -1,7 +1,7 @@
 namespace OrleansKv;
 
 /// <summary>A store whose changes can be watched.</summary>
-public interface IWatchable
+internal interface IWatchable
 {
     /// <summary>Starts a watch of the keys with a prefix, or resumes one after a token.</summary>
     ValueTask<WatchOpening> WatchAsync(WatchQuery query, CancellationToken cancellationToken);
@@ -14,7 +14,7 @@ public interface IWatchable
 /// <param name="Heartbeat">
 /// The idle time in milliseconds after which an Idle event is sent; null for the node's setting.
 /// </param>
-public sealed record WatchQuery(
+internal sealed record WatchQuery(
     string Prefix, string? Token = null, bool Snapshot = false, int? Heartbeat = null)
 {
     /// <summary>
@@ -44,7 +44,7 @@ public sealed record WatchQuery(
 }
 
 /// <summary>The result of opening a watch: its stream of events, or why it could not be opened.</summary>
-public abstract record WatchOpening
+internal abstract record WatchOpening
 {
     private WatchOpening()
     {

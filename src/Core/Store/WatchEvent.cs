@@ -7,7 +7,7 @@ namespace OrleansKv;
 /// <param name="Value">Set for a put.</param>
 /// <param name="Token">Resumes the watch after this event.</param>
 /// <param name="Reason">Why a resync was needed, or a gap arose; otherwise null.</param>
-public sealed record WatchEvent(
+internal sealed record WatchEvent(
     WatchKind Kind, string Token, Key? Key = null, long Revision = 0, Value? Value = null,
     DateTimeOffset? ExpiresAt = null, string? Reason = null)
 {

@@ -9,7 +9,7 @@ namespace OrleansKv.Engine;
 /// an exhausted budget fairly among clients. Only listings are queued, since few may run at a time. Any other request
 /// is refused, immediately or after a short wait. A refused request was not carried out.
 /// </summary>
-public sealed class Admission : IDisposable
+internal sealed class Admission : IDisposable
 {
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(2);
     private static readonly TimeSpan WarningPeriod = TimeSpan.FromMinutes(1);

@@ -1,7 +1,7 @@
 namespace OrleansKv.Engine;
 
 /// <summary>A thread-safe count of the bytes in use for one purpose, with a limit.</summary>
-public sealed class ByteBudget(long limit)
+internal sealed class ByteBudget(long limit)
 {
     private long _used;
 

@@ -1,7 +1,7 @@
 namespace OrleansKv.Engine;
 
 /// <summary>What a request asks of the node's budgets. Each front end describes its requests in these terms.</summary>
-public readonly record struct Demand
+internal readonly record struct Demand
 {
     /// <summary>A request that writes nothing.</summary>
     public static Demand Read => new() { IsRead = true };

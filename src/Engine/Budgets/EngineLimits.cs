@@ -1,7 +1,7 @@
 namespace OrleansKv.Engine;
 
 /// <summary>The fixed limits of the engine. They apply to every client interface and cannot be configured.</summary>
-public static class EngineLimits
+internal static class EngineLimits
 {
     /// <summary>
     /// The maximum number of concurrent listings; further ones wait. Each may hold slightly more than

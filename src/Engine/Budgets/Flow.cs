@@ -5,7 +5,7 @@ namespace OrleansKv.Engine;
 /// <summary>Identifies a client by its IP address and the name on its credentials, as far as they are known.</summary>
 /// <param name="Holder">The name of the client's token or certificate.</param>
 /// <param name="Instance">Distinguishes clients without an address: Orleans clients and embedded providers.</param>
-public readonly record struct ClientId(IPAddress? Address, string? Holder, int Instance = 0)
+internal readonly record struct ClientId(IPAddress? Address, string? Holder, int Instance = 0)
 {
     /// <summary>
     /// Marks the reads of a client, which count separately toward the request limit. A client whose changes are waiting

@@ -7,7 +7,7 @@ namespace OrleansKv.Engine;
 /// of the storage format (<see cref="Limits"/>).
 /// </summary>
 /// <remarks>docs/http.md lists them. The defaults that cost memory scale with <see cref="MemoryLimit"/>.</remarks>
-public sealed class LimitOptions
+internal sealed class LimitOptions
 {
     /// <summary>
     /// The default connection limit. It allows two for each watching client (one for the watch, one for its calls), and

@@ -6,7 +6,7 @@ namespace OrleansKv.Engine;
 /// sender only when a third of the socket's buffer is free, and that buffer grows to 4 MiB. TCP_NOTSENT_LOWAT is no
 /// alternative, because responses that the kernel could have absorbed would then hold the node's memory.
 /// </remarks>
-public sealed class ReaderPace(Admission admission, LimitOptions limits, TimeProvider time)
+internal sealed class ReaderPace(Admission admission, LimitOptions limits, TimeProvider time)
 {
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(2);
 

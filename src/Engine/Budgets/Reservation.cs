@@ -10,7 +10,7 @@ namespace OrleansKv.Engine;
 /// </remarks>
 /// <param name="place">The reserved write capacity; null for a read.</param>
 /// <param name="isCounted">Whether the request counts toward the request limit.</param>
-public sealed class Reservation(Admission admission, ClientId client, WorkLimit.Place? place, bool isCounted = true)
+internal sealed class Reservation(Admission admission, ClientId client, WorkLimit.Place? place, bool isCounted = true)
     : IDisposable
 {
     /// <summary>

@@ -5,7 +5,7 @@ namespace OrleansKv.Engine;
 /// <see cref="EngineLimits.SentAtATime"/> bytes.
 /// </summary>
 /// <param name="hasUnreadBytes">Whether the client has sent bytes that the node has not read yet.</param>
-public sealed class SenderPace(TimeProvider time, Func<bool> hasUnreadBytes)
+internal sealed class SenderPace(TimeProvider time, Func<bool> hasUnreadBytes)
 {
     /// <summary>When the current timeout began; null if none is running.</summary>
     private long? _since;

@@ -11,7 +11,7 @@ namespace OrleansKv.Engine;
 /// reached, it grows by up to 25%. Each adjustment measures only changes that started after the previous one, since
 /// older changes reflect the old limit. Work is counted in bytes: a change of 1 MiB takes as long as 100 small ones.
 /// </remarks>
-public sealed class WorkLimit(TimeProvider clock)
+internal sealed class WorkLimit(TimeProvider clock)
 {
     /// <summary>
     /// The fixed cost of a change, in bytes, added to its size. Its overhead takes as long as writing 8 KiB.

@@ -7,7 +7,7 @@ namespace OrleansKv.Engine;
 /// records itself, so no client interface can forget to. An interface that knows more, such as the client's address,
 /// records the request first; either way a request gets one line.
 /// </summary>
-public sealed class AuditLog(ILogger log, TimeProvider time)
+internal sealed class AuditLog(ILogger log, TimeProvider time)
 {
     public const string Category = "OrleansKv.Audit";
 
@@ -37,7 +37,7 @@ public sealed class AuditLog(ILogger log, TimeProvider time)
     }
 
     internal void Record(Caller caller, string action, bool comesInRuns = false) =>
-        Record(caller, (to, holder) => Log.Requested(to, holder, action), comesInRuns ? action : null);
+        Record(caller, (to, holder) => EngineLog.Requested(to, holder, action), comesInRuns ? action : null);
 
     /// <summary>
     /// Logs a range delete, which needs no admin but can remove as much as a clear. Keys are escaped, because they may
@@ -52,7 +52,7 @@ public sealed class AuditLog(ILogger log, TimeProvider time)
         var action = "a delete with" + Part("prefix", range.Prefix) + Part("from", range.From) + Part("to", range.To)
             + Part("application", caller.Application);
         if (hasCursor) action += " (continued)";
-        if (!hasCursor || IsNewRun(caller, action)) Log.Requested(log, caller.Grant.Holder, action);
+        if (!hasCursor || IsNewRun(caller, action)) EngineLog.Requested(log, caller.Grant.Holder, action);
 
         static string Part(string name, string? key) => key is null or "" ? "" : $" {name}={Uri.EscapeDataString(key)}";
     }

@@ -6,7 +6,7 @@ namespace OrleansKv.Engine;
 /// The context of an engine call: the client's permissions, the rules of the front end it uses, its application, and
 /// the arrival of its request.
 /// </summary>
-public sealed record Caller(Grant Grant, FrontEndRules Rules)
+internal sealed record Caller(Grant Grant, FrontEndRules Rules)
 {
     /// <summary>
     /// The application whose keys the call names, without their stored prefix; null for the ordinary keys.

@@ -4,7 +4,7 @@ namespace OrleansKv.Engine;
 /// The ways in which the engine's behavior differs between front ends. Each property has a row in docs/changes.md. The
 /// defaults are those of the grains and the embedded client.
 /// </summary>
-public sealed record FrontEndRules
+internal sealed record FrontEndRules
 {
     public static readonly FrontEndRules Default = new();
 

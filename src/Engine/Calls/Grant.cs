@@ -3,7 +3,7 @@ namespace OrleansKv.Engine;
 /// <summary>The permission that a request needs: a role, for one key or for all keys with a prefix.</summary>
 /// <param name="Keys">The key or prefix; null if only the role matters.</param>
 /// <param name="Application">The application that owns the keys; null for the ordinary keys.</param>
-public readonly record struct Need(Role Role, string? Keys = null, string? Application = null)
+internal readonly record struct Need(Role Role, string? Keys = null, string? Application = null)
 {
     /// <returns>A description for error messages, such as "the role 'write' for 'app/x'".</returns>
     public override string ToString() =>
@@ -16,7 +16,7 @@ public readonly record struct Need(Role Role, string? Keys = null, string? Appli
 /// <param name="Prefixes">
 /// The allowed prefixes of stored keys. If empty, all keys are allowed, including those of applications.
 /// </param>
-public sealed record Grant(string Holder, Role Role, IReadOnlyList<string> Prefixes)
+internal sealed record Grant(string Holder, Role Role, IReadOnlyList<string> Prefixes)
 {
     public static Grant Everything(string holder) => new(holder, Role.Admin, []);
 

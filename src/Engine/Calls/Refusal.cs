@@ -5,7 +5,7 @@ namespace OrleansKv.Engine;
 /// own errors in one place. A change that did reach the store ends with a <see cref="Outcome"/> instead.
 /// </summary>
 /// <param name="Message">A human-readable explanation that suits every client interface.</param>
-public abstract record Refusal(string Message)
+internal abstract record Refusal(string Message)
 {
     public sealed record WrongToken()
         : Refusal("The token does not exist, or was revoked; the request was not carried out.");

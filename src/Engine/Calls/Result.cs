@@ -1,7 +1,7 @@
 namespace OrleansKv.Engine;
 
 /// <summary>The result of an engine call: either its value, or the reason why the call was refused.</summary>
-public readonly struct Result<T>
+internal readonly struct Result<T>
 {
     private Result(T? value, Refusal? refusal) => (Value, Refusal) = (value!, refusal);
 

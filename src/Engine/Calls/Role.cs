@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 namespace OrleansKv.Engine;
 
 /// <summary>What a token may do; each role includes the ones before it.</summary>
-public enum Role
+internal enum Role
 {
     /// <summary>No credentials are needed.</summary>
     [JsonStringEnumMemberName("none")]

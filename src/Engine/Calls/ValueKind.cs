@@ -1,7 +1,7 @@
 namespace OrleansKv.Engine;
 
 /// <summary>The Redis data type of a key's value, as determined by its media type.</summary>
-public enum ValueKind
+internal enum ValueKind
 {
     None,
     String,
@@ -11,7 +11,7 @@ public enum ValueKind
     SortedSet,
 }
 
-public static class ValueKinds
+internal static class ValueKinds
 {
     public static string Name(this ValueKind kind) =>
         kind == ValueKind.SortedSet ? "zset" : kind.ToString().ToLowerInvariant();

@@ -11,7 +11,7 @@ namespace OrleansKv.Engine;
 /// own. Text is stored as it is, and anything else as "base64:" followed by the encoded bytes. The format is public and
 /// must stay stable: see docs/redis.md.
 /// </summary>
-public static class CollectionJson
+internal static class CollectionJson
 {
     public const string HashType = "application/vnd.orleanskv.hash+json";
     public const string ListType = "application/vnd.orleanskv.list+json";

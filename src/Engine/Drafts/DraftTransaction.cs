@@ -1,7 +1,7 @@
 namespace OrleansKv.Engine;
 
 /// <summary>Runs read-modify-write edits of several keys as one transaction: all take effect, or none.</summary>
-public static class DraftTransaction
+internal static class DraftTransaction
 {
     /// <summary>
     /// The memory limit for the working copies of one transaction's keys. It exceeds the write limit, because values

@@ -9,7 +9,7 @@ namespace OrleansKv.Engine;
 /// The time to live in milliseconds, if the client gave a duration. The store then counts it by the clocks of a
 /// majority (rule R47), and <paramref name="At"/> is an estimate.
 /// </param>
-public readonly record struct KeyExpiry(long At, long Ttl = 0)
+internal readonly record struct KeyExpiry(long At, long Ttl = 0)
 {
     /// <summary>An expiry that has already passed. Setting it deletes the key.</summary>
     public static readonly KeyExpiry Past = new(-1);
@@ -21,7 +21,7 @@ public readonly record struct KeyExpiry(long At, long Ttl = 0)
 }
 
 /// <summary>Thrown to refuse an edit of a <see cref="KeyDraft"/>, before the edit has modified anything.</summary>
-public sealed class DraftException(Refusal refusal) : Exception(refusal.Message)
+internal sealed class DraftException(Refusal refusal) : Exception(refusal.Message)
 {
     public Refusal Refusal => refusal;
 }
@@ -31,7 +31,7 @@ public sealed class DraftException(Refusal refusal) : Exception(refusal.Message)
 /// so before it modifies the copy, because the next edit continues with the same copy.
 /// </summary>
 /// <remarks>Members throw a <see cref="DraftException"/> if the value has the wrong type or is too long.</remarks>
-public sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found? found)
+internal sealed class KeyDraft(StoreEngine engine, Caller caller, ReadResult.Found? found)
 {
     /// <summary>The estimated memory for one collection member, excluding its text, which copies may share.</summary>
     private const int MemberBytes = 16;

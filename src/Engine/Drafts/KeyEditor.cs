@@ -8,7 +8,7 @@ namespace OrleansKv.Engine;
 /// transaction, whose lock is fair. Only an attempt that was definitely not applied is retried.
 /// </summary>
 /// <remarks>Nothing is canceled when a client leaves: every call of the store ends by its own deadline.</remarks>
-public sealed class KeyEditor(StoreEngine engine)
+internal sealed class KeyEditor(StoreEngine engine)
 {
     /// <summary>
     /// The maximum number of concurrent transactions on a key that keeps a history: enough to fill the group commit in

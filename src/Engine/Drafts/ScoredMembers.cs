@@ -2,13 +2,13 @@ namespace OrleansKv.Engine;
 
 /// <summary>A member of a sorted set.</summary>
 /// <param name="Name">The member's name, encoded by <see cref="CollectionJson"/>.</param>
-public sealed record ScoredMember(string Name, double Score)
+internal sealed record ScoredMember(string Name, double Score)
 {
     public byte[] Bytes => field ??= CollectionJson.BytesOf(Name);
 }
 
 /// <summary>A sorted set. It is sorted when its order is asked for, so a change of many members sorts once.</summary>
-public sealed class ScoredMembers
+internal sealed class ScoredMembers
 {
     private readonly Dictionary<string, ScoredMember> _members;
     private ScoredMember[]? _inOrder;

@@ -3,7 +3,7 @@ using System.Globalization;
 namespace OrleansKv.Engine;
 
 /// <summary>Parses and formats the scores of sorted sets, as digits that round-trip exactly or as "inf".</summary>
-public static class Scores
+internal static class Scores
 {
     private const NumberStyles Float =
         NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent;

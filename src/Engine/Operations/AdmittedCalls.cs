@@ -5,7 +5,7 @@ namespace OrleansKv.Engine;
 /// and the embedded client. A request is admitted once, however many operations it runs, and holds its reservation
 /// until its work ends. Every call may return <see cref="Refusal.Overloaded"/>.
 /// </summary>
-public readonly struct AdmittedCalls(StoreEngine engine, Caller caller)
+internal readonly struct AdmittedCalls(StoreEngine engine, Caller caller)
 {
     private static readonly Refusal Overloaded = new Refusal.Overloaded();
 

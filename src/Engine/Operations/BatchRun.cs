@@ -5,7 +5,7 @@ namespace OrleansKv.Engine;
 /// as if it were sent alone, unless the response has no room left for its value.
 /// </summary>
 /// <param name="bytesOf">Returns the memory that a value takes in the response.</param>
-public sealed class BatchRun(StoreEngine engine, Caller caller, Func<Value, long> bytesOf)
+internal sealed class BatchRun(StoreEngine engine, Caller caller, Func<Value, long> bytesOf)
 {
     private readonly int _maxAnswerBytes = engine.Options.MaxBatchAnswerBytes;
     private long _answerBytes;
@@ -95,7 +95,7 @@ public sealed class BatchRun(StoreEngine engine, Caller caller, Func<Value, long
 
 /// <summary>A read or a change of one key, in a batch or a transaction.</summary>
 /// <param name="Change">The change; null for a read.</param>
-public readonly record struct KeyOperation(Key Key, Change? Change);
+internal readonly record struct KeyOperation(Key Key, Change? Change);
 
 /// <summary>The result of one operation: a refusal, a read result or a write result.</summary>
-public readonly record struct OperationResult(Refusal? Refusal, ReadResult? Read = null, Outcome? Written = null);
+internal readonly record struct OperationResult(Refusal? Refusal, ReadResult? Read = null, Outcome? Written = null);

@@ -4,7 +4,7 @@ namespace OrleansKv.Engine;
 /// Folder listings and range deletes, run as steps of a <see cref="FolderWalk"/>. Each step is short, and any node can
 /// continue from its cursor.
 /// </summary>
-public static class Folders
+internal static class Folders
 {
     /// <summary>The time limit for one page: short, so that clients can show progress and do not time out.</summary>
     private static readonly TimeSpan PageTime = TimeSpan.FromMilliseconds(250);

@@ -1,6 +1,6 @@
 namespace OrleansKv.Engine;
 
-public static class Histories
+internal static class Histories
 {
     internal static readonly Refusal NotKept = new Refusal.Invalid("This store keeps no histories.");
 
@@ -150,7 +150,7 @@ public static class Histories
 /// <summary>The result of purging histories, or of one step of a purge.</summary>
 /// <param name="Keys">How many keys had earlier revisions.</param>
 /// <param name="Unreached">The voters that may still hold purged revisions.</param>
-public sealed record Purged(int Keys, IReadOnlyList<NodeId> Unreached)
+internal sealed record Purged(int Keys, IReadOnlyList<NodeId> Unreached)
 {
     /// <summary>The cursor for the next step; null after the last.</summary>
     public string? Cursor { get; init; }

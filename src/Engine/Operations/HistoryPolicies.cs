@@ -5,7 +5,7 @@ namespace OrleansKv.Engine;
 /// A policy change takes about 1 s, or up to 6 s while a node does not respond, and is safe to retry. A change that
 /// retains more history first trims the affected keys, so that hidden revisions do not reappear (rule R145).
 /// </remarks>
-public static class HistoryPolicies
+internal static class HistoryPolicies
 {
     /// <summary>
     /// Lists the policies on keys that the caller may read. A caller within an application gets only that

@@ -5,7 +5,7 @@ namespace OrleansKv.Engine;
 /// lower bound for revisions.
 /// </summary>
 /// <remarks><c>bytesOf</c> returns the memory that a value takes in the response.</remarks>
-public static class Listings
+internal static class Listings
 {
     private const string NoFloor =
         "The highest revision is not known yet: this node reaches no majority, is catching up, or the replicas are "

@@ -5,7 +5,7 @@ using OrleansKv.Consensus.Binary;
 namespace OrleansKv.Engine;
 
 /// <summary>Treats a range of keys as a queue, from which workers atomically take entries.</summary>
-public static class Queues
+internal static class Queues
 {
     /// <summary>
     /// The maximum number of attempts at one take. An attempt is repeated only if another worker got the entry, so the
@@ -148,4 +148,4 @@ public static class Queues
 
 /// <summary>The result of taking an entry from a queue, unless the queue was found empty.</summary>
 /// <param name="Entry">The entry that was deleted, or may have been; null if there is none to return.</param>
-public sealed record Taken(Outcome Outcome, ListedKey? Entry);
+internal sealed record Taken(Outcome Outcome, ListedKey? Entry);

@@ -11,7 +11,7 @@ namespace OrleansKv.Engine;
 /// <param name="idempotency">
 /// The idempotency key of the part. All entries can share it, because operation ids are scoped to their keys.
 /// </param>
-public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency idempotency)
+internal sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency idempotency)
 {
     private Outcome? _failure;
 
@@ -131,4 +131,4 @@ public sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency id
 
 /// <summary>The result of restoring one part of a backup.</summary>
 /// <param name="Failure">The first failure; null if every entry was created, was there already or has expired.</param>
-public sealed record Restored(int Created, int Existing, int Expired, int Locks, Outcome? Failure);
+internal sealed record Restored(int Created, int Existing, int Expired, int Locks, Outcome? Failure);

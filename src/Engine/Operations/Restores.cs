@@ -4,7 +4,7 @@ namespace OrleansKv.Engine;
 /// Begins and ends restores (rule R176), and checks that a client has reached the data that it expects (rule R177).
 /// <see cref="RestoreRun"/> stores the entries in between.
 /// </summary>
-public static class Restores
+internal static class Restores
 {
     private static readonly Refusal NoAnswer = new Refusal.Unavailable("No majority of the replicas answered in time.");
 

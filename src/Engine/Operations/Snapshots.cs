@@ -3,7 +3,7 @@ using OrleansKv.Backups;
 namespace OrleansKv.Engine;
 
 /// <summary>Point-in-time backups, read page by page for a client or written as a whole file.</summary>
-public static class Snapshots
+internal static class Snapshots
 {
     /// <summary>
     /// Reads one page of a snapshot. Without an application and a prefix, the ordinary keys are followed by those of

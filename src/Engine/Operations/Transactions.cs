@@ -5,7 +5,7 @@ namespace OrleansKv.Engine;
 /// <summary>
 /// Validates and runs clients' transactions, which consist of comparisons and two alternative lists of operations.
 /// </summary>
-public static class Transactions
+internal static class Transactions
 {
     /// <param name="bytesOf">Returns the memory that a value takes in the response.</param>
     public static async ValueTask<Result<TransactionOutcome>> TransactAsync(
@@ -235,19 +235,19 @@ public static class Transactions
 /// A delete whose condition is <see cref="Condition.Always"/> may find no value: its result says so, and the other
 /// operations still run. If any other change fails, nothing is written.
 /// </remarks>
-public sealed record TransactionRequest(
+internal sealed record TransactionRequest(
     IReadOnlyList<KeyCondition> If, IReadOnlyList<KeyOperation> Then, IReadOnlyList<KeyOperation> Else)
 {
     public Idempotency? Idempotency { get; init; }
 }
 
-public readonly record struct KeyCondition(Key Key, Condition Condition);
+internal readonly record struct KeyCondition(Key Key, Condition Condition);
 
 /// <summary>The result of a client's transaction.</summary>
 /// <param name="Result">Committed if a branch ran; otherwise the failure, as for a single change.</param>
 /// <param name="Succeeded">Whether the comparisons held. Valid if a branch ran or was refused.</param>
 /// <param name="Results">A result for each operation of the branch that ran.</param>
-public sealed record TransactionOutcome(Outcome Result, bool Succeeded, IReadOnlyList<OperationResult> Results)
+internal sealed record TransactionOutcome(Outcome Result, bool Succeeded, IReadOnlyList<OperationResult> Results)
 {
     /// <summary>The index of the operation that made the transaction fail; null if no single operation did.</summary>
     public int? RefusedAt { get; init; }

@@ -12,7 +12,7 @@ namespace OrleansKv.Engine;
 /// not seen the effect of any command that the client sent later, and its compare-and-set cannot undo one.
 /// The format is persistent (src/Consensus/Codec/FORMAT.md).
 /// </remarks>
-public sealed class CommandReceipt(ICommandStore store, OperationId id)
+internal sealed class CommandReceipt(ICommandStore store, OperationId id)
 {
     /// <summary>The result of an attempt that stops because it cannot tell whether another one was answered.</summary>
     public static readonly Outcome Unreadable =

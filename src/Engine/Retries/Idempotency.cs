@@ -9,7 +9,7 @@ namespace OrleansKv.Engine;
 /// <param name="Text">The idempotency key, which must pass <see cref="IdempotencyKeys.IsValid"/>.</param>
 /// <param name="Age">How long ago the first attempt was sent; zero if the client did not say.</param>
 /// <param name="Received">When a node received the first attempt; none if the client did not say.</param>
-public readonly record struct Idempotency(string Text, TimeSpan Age = default, UnixTime Received = default)
+internal readonly record struct Idempotency(string Text, TimeSpan Age = default, UnixTime Received = default)
 {
     /// <summary>
     /// Whether the answer is stored in a receipt key (rule R180), because a repeat may come without an age. A client

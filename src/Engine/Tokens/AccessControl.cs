@@ -2,7 +2,7 @@ namespace OrleansKv.Engine;
 
 /// <summary>Maps a client's token or certificate to its permissions, and manages the cluster's access tokens.</summary>
 /// <param name="store">The store that holds the tokens. If null, everything is allowed.</param>
-public sealed class AccessControl(ISystemStore? store, TimeProvider time, AuditLog audit)
+internal sealed class AccessControl(ISystemStore? store, TimeProvider time, AuditLog audit)
 {
     /// <summary>How often the credentials of a long-running request must be checked again.</summary>
     public static readonly TimeSpan RecheckInterval = TokenCache.RefreshAge;

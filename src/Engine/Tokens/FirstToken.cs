@@ -4,7 +4,7 @@ namespace OrleansKv.Engine;
 /// Creates a new cluster's first access token from the nodes' configuration, so that a deployment need not run a
 /// command on a node.
 /// </summary>
-public static class FirstToken
+internal static class FirstToken
 {
     /// <summary>The token's name, which 'kv token bootstrap' also uses.</summary>
     public const string Name = "admin";

@@ -4,7 +4,7 @@ namespace OrleansKv.Engine;
 /// This node's cached copy of the token table, which saves a read for each request. Every node refuses a revoked token
 /// within <see cref="MaxAge"/>.
 /// </summary>
-public sealed class TokenCache(ISystemStore store, TimeProvider time)
+internal sealed class TokenCache(ISystemStore store, TimeProvider time)
 {
     /// <summary>
     /// The age after which the cached table is refreshed in the background, while requests still use it.

@@ -9,7 +9,7 @@ namespace OrleansKv.Engine;
 /// </summary>
 /// <param name="Hash">SHA-256 of the token, in hexadecimal digits.</param>
 [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
-public sealed record TokenRequest(
+internal sealed record TokenRequest(
     string? Name = null, string? Hash = null, Role Role = Role.None, IReadOnlyList<string>? Prefixes = null,
     string? Application = null)
 {

@@ -8,7 +8,7 @@ namespace OrleansKv.Engine;
 /// <summary>A stored access token: its name, hash and permissions. The secret itself is not stored.</summary>
 /// <param name="Hash">SHA-256 of the token, in hexadecimal digits: 256 random bits need no slower hash.</param>
 /// <param name="Prefixes">The key prefixes to which the token is limited; empty for all keys.</param>
-public sealed record AccessToken(
+internal sealed record AccessToken(
     string Name, string Hash, Role Role, IReadOnlyList<string> Prefixes, DateTimeOffset Created)
 {
     /// <summary>Whether the other token equals this one, apart from its creation time.</summary>
@@ -19,7 +19,7 @@ public sealed record AccessToken(
 }
 
 /// <summary>All tokens of the cluster: the value of one system key, so that one read checks every token.</summary>
-public sealed record TokenTable(IReadOnlyList<AccessToken> Tokens)
+internal sealed record TokenTable(IReadOnlyList<AccessToken> Tokens)
 {
     /// <summary>The maximum number of tokens. Every node keeps the whole table in memory.</summary>
     public const int MaxTokens = 1000;
@@ -57,4 +57,4 @@ public sealed record TokenTable(IReadOnlyList<AccessToken> Tokens)
     JsonSerializerDefaults.Web, UseStringEnumConverter = true, AllowDuplicateProperties = false)]
 [JsonSerializable(typeof(TokenTable))]
 [JsonSerializable(typeof(TokenRequest))]
-public sealed partial class TokenJson : JsonSerializerContext;
+internal sealed partial class TokenJson : JsonSerializerContext;

@@ -11,7 +11,7 @@ namespace OrleansKv.Redis;
 /// <summary>
 /// Serves the store over the Redis protocol (RESP). docs/redis.md describes what clients can rely on.
 /// </summary>
-public static class RespServer
+internal static class RespServer
 {
     /// <summary>
     /// Adds the services of the Redis port. The host must register <see cref="StoreEngine"/> and

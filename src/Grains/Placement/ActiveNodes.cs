@@ -7,7 +7,7 @@ namespace OrleansKv.Grains.Placement;
 /// <param name="local">This silo. Other silos with this node's name are ignored, whatever the membership says.</param>
 /// <param name="store">Identifies the silos of this store. Others are left out.</param>
 /// <remarks>A silo has the name of its node.</remarks>
-public sealed class ActiveNodes(
+internal sealed class ActiveNodes(
     IClusterMembershipService membership, NodeId self, ILocalSiloDetails local, IStoreSilos store)
 {
     private volatile Snapshot _latest =
@@ -64,7 +64,7 @@ public sealed class ActiveNodes(
 /// Identifies the silos that are nodes of this store. If another cluster shares the membership table, Orleans sees the
 /// silos of both clusters, and so sees each node name twice.
 /// </summary>
-public interface IStoreSilos
+internal interface IStoreSilos
 {
     /// <summary>Incremented whenever the results of <see cref="Contains"/> may have changed.</summary>
     int Version { get; }

@@ -5,7 +5,7 @@ namespace OrleansKv.Grains.Placement;
 
 /// <summary>Places a key's grain on its owner by rendezvous hashing.</summary>
 [Serializable, GenerateSerializer, Immutable, Alias("OrleansKv.Rendezvous")]
-public sealed class RendezvousPlacement : PlacementStrategy;
+internal sealed class RendezvousPlacement : PlacementStrategy;
 
 [AttributeUsage(AttributeTargets.Class)]
-public sealed class RendezvousPlacementAttribute() : PlacementAttribute(new RendezvousPlacement());
+internal sealed class RendezvousPlacementAttribute() : PlacementAttribute(new RendezvousPlacement());

@@ -14,7 +14,7 @@ namespace OrleansKv.Hosting.Network;
 /// <param name="reserve">
 /// How many connections beyond the limit are accepted if all are busy. Further ones are closed.
 /// </param>
-public sealed class ConnectionLimit(int max, int reserve = ConnectionLimit.Reserve)
+internal sealed class ConnectionLimit(int max, int reserve = ConnectionLimit.Reserve)
 {
     private const int Reserve = 64;
 

@@ -12,7 +12,7 @@ namespace OrleansKv.Hosting.Network;
 /// because a name may move, and may not resolve before the node is up.
 /// </summary>
 /// <param name="What">The purpose of the address, for messages: "HTTP" or "peer".</param>
-public sealed record ListenAddress(string What, string Text)
+internal sealed record ListenAddress(string What, string Text)
 {
     private const string Localhost = "localhost";
 

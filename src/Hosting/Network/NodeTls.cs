@@ -9,7 +9,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Https;
 namespace OrleansKv.Hosting.Network;
 
 /// <summary>TLS for the ports of a node and its connections to peers, always with the newest certificate.</summary>
-public static class NodeTls
+internal static class NodeTls
 {
     public const SslProtocols Protocols = SslProtocols.Tls12 | SslProtocols.Tls13;
 

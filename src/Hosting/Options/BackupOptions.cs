@@ -11,7 +11,7 @@ namespace OrleansKv.Hosting.Options;
 /// The time between backups. Intervals are aligned to the Unix epoch, so daily ones begin at midnight UTC.
 /// </param>
 /// <param name="Keep">How many of this cluster's newest backups are kept in the folder.</param>
-public sealed partial record BackupOptions(
+internal sealed partial record BackupOptions(
     [property: Description("a folder"), DisplayFormat(NullDisplayText = "no automatic backups")]
     string? Folder = null,
     [property: OptionRange(1, BackupOptions.LongestSeconds, "seconds")]

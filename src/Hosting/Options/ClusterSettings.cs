@@ -19,7 +19,7 @@ namespace OrleansKv.Hosting.Options;
 /// <param name="Disk">How much of their disks the nodes may fill; null: the defaults.</param>
 /// <param name="Tls">The TLS settings; null for no encryption and no authentication.</param>
 /// <param name="Insecure">Whether nodes may listen on addresses other than loopback without TLS.</param>
-public sealed record ClusterSettings(
+internal sealed record ClusterSettings(
     IReadOnlyDictionary<NodeId, NodeAddress> Nodes, MembershipOptions? Membership, ReplicationTiming Timing,
     JsonElement? Limits = null, IReadOnlyList<string>? Hosts = null, LogLevel Level = LogLevel.Information,
     LogFormat Format = LogFormat.Text, DiskOptions? Disk = null, ClusterTls? Tls = null, bool Insecure = false)

@@ -27,7 +27,7 @@ namespace OrleansKv.Hosting.Options;
 /// Memory for all caches of a node, 16 to 1,048,576 MiB. Default: an eighth of what .NET may use, which follows the
 /// limit of a container, but at most 1,024.
 /// </param>
-public sealed record DiskOptions(
+internal sealed record DiskOptions(
     [property: OptionRange(1, DiskOptions.Highest, "MiB")]
     [property: DisplayFormat(NullDisplayText = "256 MiB, or 5% of a disk smaller than 5 GiB")]
     int? ReserveMiB = null,

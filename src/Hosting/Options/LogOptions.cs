@@ -7,7 +7,7 @@ namespace OrleansKv.Hosting.Options;
 /// <summary>The "log" section of the cluster file, which configures a node's logging.</summary>
 /// <param name="Level">The lowest level that is logged.</param>
 /// <param name="Format">How the lines of the log are written: see <see cref="LogFormat"/>.</param>
-public sealed record LogOptions(
+internal sealed record LogOptions(
     [property: AllowedValues(
         "trace", "verbose", "debug", "information", "info", "notice", "warning", "warn", "error", "err", "critical",
         "crit", "fatal")]
@@ -28,7 +28,7 @@ public sealed record LogOptions(
 }
 
 /// <summary>How a node writes the lines of its log.</summary>
-public enum LogFormat
+internal enum LogFormat
 {
     /// <summary>Plain text for people to read: date and time, level, source, message.</summary>
     Text,

@@ -8,7 +8,7 @@ namespace OrleansKv.Hosting.Options;
 /// <summary>The host name, IP addresses and environment of the machine on which a node starts.</summary>
 /// <param name="Name">The host name.</param>
 /// <param name="Variables">The environment variables that begin with ORLEANSKV_.</param>
-public sealed record Machine(
+internal sealed record Machine(
     string Name, IReadOnlyCollection<IPAddress> Addresses, IReadOnlyDictionary<string, string> Variables)
 {
     public static Machine Current() => new(

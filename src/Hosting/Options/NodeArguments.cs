@@ -7,7 +7,7 @@ namespace OrleansKv.Hosting.Options;
 /// <summary>The settings with which a node is started.</summary>
 /// <param name="Data">The data folder.</param>
 /// <param name="LogLimit">The size limit of the log file, in MiB; null for no limit.</param>
-public sealed record NodeArguments(ClusterSettings File, NodeId Node, string Data, int? LogLimit = null)
+internal sealed record NodeArguments(ClusterSettings File, NodeId Node, string Data, int? LogLimit = null)
 {
     /// <inheritdoc cref="NodeOptions.Restore"/>
     public string? Restore { get; init; }

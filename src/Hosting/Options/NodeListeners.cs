@@ -3,7 +3,7 @@ using OrleansKv.Hosting.Network;
 namespace OrleansKv.Hosting.Options;
 
 /// <summary>Derives the addresses that a node binds from its addresses in the cluster file.</summary>
-public static class NodeListeners
+internal static class NodeListeners
 {
     extension(NodeAddress node)
     {

@@ -8,7 +8,7 @@ using System.Text.Json.Nodes;
 namespace OrleansKv.Hosting.Options;
 
 /// <summary>The type of an option's value.</summary>
-public enum OptionKind
+internal enum OptionKind
 {
     Text,
     Number,
@@ -31,7 +31,7 @@ public enum OptionKind
 /// <param name="Name">Its name in the cluster file, such as "disk.quotaMiB".</param>
 /// <param name="Allowed">The allowed values, in words.</param>
 /// <param name="Default">The default, in words.</param>
-public sealed record NodeOption(string Name, OptionKind Kind, string Allowed, string Default)
+internal sealed record NodeOption(string Name, OptionKind Kind, string Allowed, string Default)
 {
     /// <summary>The prefix of all environment variables that set options.</summary>
     public const string Prefix = "ORLEANSKV_";

@@ -5,7 +5,7 @@ using OrleansKv.Replication.Replicas;
 namespace OrleansKv.Hosting.Options;
 
 /// <summary>The options with which a node is started.</summary>
-public sealed record NodeOptions(
+internal sealed record NodeOptions(
     NodeId Node,
     string DataFolder,
     IReadOnlyDictionary<NodeId, NodeAddress> Nodes,

@@ -10,7 +10,7 @@ namespace OrleansKv.Hosting.Options;
 /// <param name="limits">
 /// An object with the defaults of the "limits" section; null to leave that section unchecked.
 /// </param>
-public sealed class OptionTable(object? limits = null)
+internal sealed class OptionTable(object? limits = null)
 {
     /// <summary>The path of the default cluster file. Used if it exists and no other cluster file is named.</summary>
     public const string DefaultConfig = "/etc/orleanskv/cluster.json";

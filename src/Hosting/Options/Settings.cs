@@ -8,7 +8,7 @@ namespace OrleansKv.Hosting.Options;
 /// The options that were given to a node. Those of the command line override the environment variables, which
 /// override the cluster file.
 /// </summary>
-public sealed class Settings
+internal sealed class Settings
 {
     private static readonly JsonSerializerOptions Format = new(JsonSerializerDefaults.Web);
 
@@ -101,7 +101,7 @@ public sealed class Settings
 
 /// <summary>A value that was given for an option.</summary>
 /// <param name="Source">The flag, the variable or the cluster file that has it.</param>
-public sealed record Setting(NodeOption Option, JsonNode Value, string Source)
+internal sealed record Setting(NodeOption Option, JsonNode Value, string Source)
 {
     /// <summary>Whether the value comes from the cluster file.</summary>
     public bool IsFromFile { get; init; }
@@ -131,7 +131,7 @@ public sealed record Setting(NodeOption Option, JsonNode Value, string Source)
 }
 
 /// <summary>Collects configuration errors, so that an operator sees all of them at the first attempt.</summary>
-public sealed class OptionProblems
+internal sealed class OptionProblems
 {
     private readonly List<string> _found = [];
 

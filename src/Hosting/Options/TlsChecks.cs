@@ -3,7 +3,7 @@ using OrleansKv.Replication.Cluster;
 namespace OrleansKv.Hosting.Options;
 
 /// <summary>Validates the "tls" settings and the certificates before a node starts.</summary>
-public static class TlsChecks
+internal static class TlsChecks
 {
     /// <summary>The minimum length of a configured first token, so that it cannot be guessed.</summary>
     private const int ShortestToken = 32;

@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 
 namespace OrleansKv.Replication.Clocks;
 
-public static class Awaiting
+internal static class Awaiting
 {
     /// <summary>
     /// Awaits a task without returning to the grain's scheduler, which costs three allocations and is unnecessary for

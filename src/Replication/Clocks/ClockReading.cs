@@ -5,7 +5,7 @@ namespace OrleansKv.Replication.Clocks;
 /// <summary>Lower and upper bounds on the current time of a remote clock, in Unix milliseconds.</summary>
 /// <param name="Earliest">The clock is past this time; 0 if nothing is known of it.</param>
 /// <param name="Latest">The clock is not past this time; MaxValue if nothing is known of it.</param>
-public readonly record struct ClockReading(long Earliest, long Latest)
+internal readonly record struct ClockReading(long Earliest, long Latest)
 {
     public static readonly ClockReading Unknown = new(0, long.MaxValue);
 

@@ -10,7 +10,7 @@ namespace OrleansKv.Replication.Clocks;
 /// back by an hour, no silo would be probed for that hour.
 /// </para>
 /// </remarks>
-public sealed class MembershipTime(TimeProvider clock) : TimeProvider
+internal sealed class MembershipTime(TimeProvider clock) : TimeProvider
 {
     private static readonly TimeSpan Sampling = TimeSpan.FromMilliseconds(SharedTick.Short);
 

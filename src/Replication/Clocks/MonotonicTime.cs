@@ -8,7 +8,7 @@ namespace OrleansKv.Replication.Clocks;
 /// collection. If the wall clock were set back by more than the idle age, every activation would fail with an
 /// <see cref="ArgumentException"/> until the clock caught up.
 /// </remarks>
-public sealed class MonotonicTime(TimeProvider clock) : TimeProvider
+internal sealed class MonotonicTime(TimeProvider clock) : TimeProvider
 {
     private readonly DateTimeOffset _start = clock.GetUtcNow();
     private readonly long _began = clock.GetTimestamp();

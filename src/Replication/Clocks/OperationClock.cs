@@ -1,7 +1,7 @@
 namespace OrleansKv.Replication.Clocks;
 
 /// <summary>Deadlines and pauses, in milliseconds on the monotonic clock of this process.</summary>
-public sealed class OperationClock(TimeProvider time, ReplicationTiming timing)
+internal sealed class OperationClock(TimeProvider time, ReplicationTiming timing)
 {
     private readonly long _started = time.GetTimestamp();
 

@@ -4,7 +4,7 @@ namespace OrleansKv.Replication.Clocks;
 /// Detects that this process was paused, by a signal or with its container. Changes that waited in its sockets may be
 /// as old as the pause, and their senders may have retried them elsewhere (rule R17).
 /// </summary>
-public sealed class PauseDetector(TimeProvider time)
+internal sealed class PauseDetector(TimeProvider time)
 {
     /// <summary>
     /// The longest pause of the process after which changes are still accepted. It exceeds any delay of a tick on a

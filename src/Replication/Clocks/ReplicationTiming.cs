@@ -24,7 +24,7 @@ namespace OrleansKv.Replication.Clocks;
 /// <param name="Heartbeat">
 /// How long a watch over HTTP is silent before it gets a heartbeat; 10 to 60,000. Default 10,000.
 /// </param>
-public sealed record ReplicationTiming(
+internal sealed record ReplicationTiming(
     [property: OptionRange(100, 30_000, "ms")] int Operation = 2500,
     [property: OptionRange(10, 30_000, "ms")] int Round = 1000,
     [property: OptionRange(10, ReplicationTiming.MaxPing, "ms")] int Ping = 200,

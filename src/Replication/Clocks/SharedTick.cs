@@ -4,7 +4,7 @@ namespace OrleansKv.Replication.Clocks;
 /// Aligns the wake-ups of a node's background loops. An idle node spends its CPU time on waking threads, and ten loops
 /// that wake together cost little more than one.
 /// </summary>
-public static class SharedTick
+internal static class SharedTick
 {
     /// <summary>Milliseconds between short ticks. Every tick of the background loops falls on one of them.</summary>
     public const int Short = 100;

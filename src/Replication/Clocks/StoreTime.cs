@@ -8,7 +8,7 @@ namespace OrleansKv.Replication.Clocks;
 /// The store's time, by which keys expire: the median of all voters' wall clocks (rule R46). Timers and timestamps come
 /// from the local machine.
 /// </summary>
-public sealed class StoreTime(TimeProvider machine, IVoterClocks voters) : TimeProvider
+internal sealed class StoreTime(TimeProvider machine, IVoterClocks voters) : TimeProvider
 {
     public ImmutableArray<IVoterClock> Voters => voters.Clocks;
 
@@ -44,13 +44,13 @@ public sealed class StoreTime(TimeProvider machine, IVoterClocks voters) : TimeP
 }
 
 /// <summary>The clocks whose median is the store's time.</summary>
-public interface IVoterClocks
+internal interface IVoterClocks
 {
     ImmutableArray<IVoterClock> Clocks { get; }
 }
 
 /// <summary>A voter as one of the clocks of the cluster.</summary>
-public interface IVoterClock
+internal interface IVoterClock
 {
     NodeId Node { get; }
 

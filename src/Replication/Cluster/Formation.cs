@@ -9,7 +9,7 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Cluster;
 
 /// <summary>What a node must do about its cluster membership after a handshake with a peer.</summary>
-public abstract record FormationStep
+internal abstract record FormationStep
 {
     private FormationStep()
     {
@@ -46,7 +46,7 @@ public abstract record FormationStep
 /// alone could form a second cluster: A and B form the cluster and serve, the disk of B is lost, and C, which met
 /// A long ago, would form another cluster with the new disk of B.
 /// </remarks>
-public sealed class Formation(NodeId self, Guid diskId, string configured)
+internal sealed class Formation(NodeId self, Guid diskId, string configured)
 {
     private readonly SortedDictionary<NodeId, Hello> _empty = [];
     private string _configured = configured;

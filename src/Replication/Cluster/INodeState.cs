@@ -1,7 +1,7 @@
 namespace OrleansKv.Replication.Cluster;
 
 /// <summary>This node's current role in its cluster.</summary>
-public interface INodeState
+internal interface INodeState
 {
     /// <summary>
     /// Whether this node's disk may vote and propose. A disk without a vote could repeat ballots that were used before

@@ -4,7 +4,7 @@ namespace OrleansKv.Replication.Cluster;
 
 /// <summary>The options of a node that concern its replica.</summary>
 /// <param name="Nodes">The nodes in the cluster file at startup, with their client and peer addresses.</param>
-public sealed record ReplicaOptions(
+internal sealed record ReplicaOptions(
     NodeId Node, IReadOnlyDictionary<NodeId, (string Http, string Peer)> Nodes, ReplicationTiming Timing)
 {
     /// <summary>The names of all nodes in order, such as "A,B,C".</summary>
@@ -33,4 +33,4 @@ public sealed record ReplicaOptions(
 /// <param name="Add">How to add a node to the cluster.</param>
 /// <param name="Replace">How to give a node's new disk its vote.</param>
 /// <param name="Unlist">How to take nodes that are gone out of the list of nodes.</param>
-public sealed record VoteAdvice(string Add, string Replace, string Unlist);
+internal sealed record VoteAdvice(string Add, string Replace, string Unlist);

@@ -5,7 +5,7 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Cluster;
 
 /// <summary>Additional rules for forming a cluster from disks that were restored from a backup (rule R86).</summary>
-public static class RestoredDisks
+internal static class RestoredDisks
 {
     /// <summary>
     /// Whether the cluster was formed with this disk. A restored disk must join no other cluster: its rows would bring

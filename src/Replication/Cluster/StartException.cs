@@ -1,7 +1,7 @@
 namespace OrleansKv.Replication.Cluster;
 
 /// <summary>The node cannot start. The message is one line for the operator: what is wrong and what to do.</summary>
-public sealed class StartException(string message, Exception? inner = null) : Exception(message, inner)
+internal sealed class StartException(string message, Exception? inner = null) : Exception(message, inner)
 {
     public StartException(IReadOnlyList<string> problems) : this(string.Join("; ", problems)) => Problems = problems;
 

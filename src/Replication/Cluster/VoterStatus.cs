@@ -10,7 +10,7 @@ namespace OrleansKv.Replication.Cluster;
 /// The progress of filling the new disks, and then of the handover, from 0 to 1; null if unknown.
 /// </param>
 /// <param name="Problem">What the change waits for, if it is not the filling or the handover.</param>
-public sealed record VoterStatus(
+internal sealed record VoterStatus(
     Standing Standing, long ConfigurationEpoch, NodeSet Current, NodeSet Next, NodeSet Filling, double? Progress,
     string? Problem)
 {
@@ -22,7 +22,7 @@ public sealed record VoterStatus(
 }
 
 /// <summary>A node's role in its cluster.</summary>
-public enum Standing
+internal enum Standing
 {
     /// <summary>The node knows of no cluster yet.</summary>
     Forming,

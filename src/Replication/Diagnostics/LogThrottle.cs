@@ -4,7 +4,7 @@ namespace OrleansKv.Replication.Diagnostics;
 /// Limits repeated log lines: the same line once a minute, and at most <see cref="MaxPerMinute"/> different lines a
 /// minute, so that a peer or client cannot flood the log.
 /// </summary>
-public sealed class LogThrottle(TimeProvider time)
+internal sealed class LogThrottle(TimeProvider time)
 {
     internal const int MaxPerMinute = 16;
 

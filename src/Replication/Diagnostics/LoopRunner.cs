@@ -9,7 +9,7 @@ namespace OrleansKv.Replication.Diagnostics;
 /// runs out of memory.
 /// </summary>
 /// <param name="storeFailed">Stops the node. Restarting a loop cannot repair a disk.</param>
-public sealed class LoopRunner(NodeId node, TimeProvider time, ILogger log, Action<Exception> storeFailed)
+internal sealed class LoopRunner(NodeId node, TimeProvider time, ILogger log, Action<Exception> storeFailed)
 {
     /// <summary>The pause before a restart. It doubles with each failure in a row, up to the longest pause.</summary>
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);

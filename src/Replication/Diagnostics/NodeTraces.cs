@@ -8,7 +8,7 @@ namespace OrleansKv.Replication.Diagnostics;
 /// Creates the tracing spans that show where a request spends its time. Only the client-facing interfaces begin traces;
 /// other code adds spans to sampled ones. Without a listener, each call checks just one field.
 /// </summary>
-public static class NodeTraces
+internal static class NodeTraces
 {
     /// <summary>The name of the ActivitySource of all spans of a node.</summary>
     public const string SourceName = "OrleansKv";

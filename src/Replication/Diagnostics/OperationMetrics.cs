@@ -7,7 +7,7 @@ namespace OrleansKv.Replication.Diagnostics;
 /// How long operations take, by kind and outcome. Each is measured once, on the node that received it from a client. A
 /// measurement allocates nothing.
 /// </summary>
-public sealed class OperationMetrics
+internal sealed class OperationMetrics
 {
     private const string Kind = "db.operation.name";
     private const string OutcomeTag = "orleanskv.outcome";

@@ -6,7 +6,7 @@ namespace OrleansKv.Replication.Diagnostics;
 /// <summary>
 /// Counts this node's round trips to the replicas by kind, and its gets by whether the key's grain answered.
 /// </summary>
-public sealed class RoundCounts
+internal sealed class RoundCounts
 {
     private const string Kind = "orleanskv.round";
 

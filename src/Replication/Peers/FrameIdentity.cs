@@ -8,7 +8,7 @@ namespace OrleansKv.Replication.Peers;
 /// The cluster and configuration of a frame. A frame with another identity is refused before its messages are read
 /// (rule R34).
 /// </summary>
-public readonly record struct FrameIdentity(Guid ClusterId, long ConfigurationEpoch)
+internal readonly record struct FrameIdentity(Guid ClusterId, long ConfigurationEpoch)
 {
     private const byte Version = 3;
 

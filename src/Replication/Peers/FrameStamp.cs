@@ -11,7 +11,7 @@ namespace OrleansKv.Replication.Peers;
 /// The random id of the sender's current boot; empty if the sender is a non-voter, and so may only read.
 /// </param>
 /// <param name="Change">The change number up to which its disk is synced.</param>
-public readonly record struct FrameStamp(Guid Start, long Change)
+internal readonly record struct FrameStamp(Guid Start, long Change)
 {
     internal const int Bytes = ByteWriter.GuidBytes + sizeof(ulong);
 

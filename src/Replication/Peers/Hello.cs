@@ -17,7 +17,7 @@ namespace OrleansKv.Replication.Peers;
 /// <param name="Forming">
 /// The id of the cluster that the nodes' empty disks would form (rule R35); empty until the sender has met them all.
 /// </param>
-public sealed record Hello(
+internal sealed record Hello(
     NodeId Node,
     Guid DiskId,
     string Configured,

@@ -4,7 +4,7 @@ using OrleansKv.Replication.Clocks;
 namespace OrleansKv.Replication.Peers;
 
 /// <summary>The link to one replica, local or remote.</summary>
-public interface IReplicaLink : IVoterClock
+internal interface IReplicaLink : IVoterClock
 {
     /// <summary>
     /// Whether the replica answers pings. That makes it reachable, unless this node is waiting for an upgrade.
@@ -41,7 +41,7 @@ public interface IReplicaLink : IVoterClock
 }
 
 /// <summary>The links to all nodes that have an address.</summary>
-public interface IReplicaLinks
+internal interface IReplicaLinks
 {
     /// <summary>All links, beginning with the one to this process's own replica.</summary>
     ImmutableArray<IReplicaLink> WithOwn { get; }

@@ -2,7 +2,7 @@ namespace OrleansKv.Replication.Peers;
 
 /// <summary>A voter's versions of the history policies, from its pong or from the local replica (rule R132).</summary>
 /// <param name="Stored">The version in its replica, which may not be chosen; 0: none.</param>
-public sealed record PolicyReport(long Stored)
+internal sealed record PolicyReport(long Stored)
 {
     /// <summary>The lowest version of the policies that the peer's writes use.</summary>
     public long Used { get; init; }

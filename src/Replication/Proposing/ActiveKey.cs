@@ -10,7 +10,7 @@ namespace OrleansKv.Replication.Proposing;
 /// The in-memory state of a key that is in use: its proposer, and the value last read from this node's replica. The
 /// key's grain holds this state, which is also the key's entry in the <see cref="ProposerCache"/>.
 /// </summary>
-public sealed class ActiveKey
+internal sealed class ActiveKey
 {
     private static readonly Reply.ReadAnswer NotRead = new(Ballot.None, null);
 

@@ -7,7 +7,7 @@ namespace OrleansKv.Replication.Proposing;
 /// The replica's interface to Orleans: the membership, and the key grains of this node's silo. Calls are one-way. They
 /// may be delayed or lost, and activate the grain if necessary.
 /// </summary>
-public interface IKeyGrains
+internal interface IKeyGrains
 {
     /// <summary>The nodes whose silos the membership shows as active.</summary>
     NodeSet ActiveSilos { get; }
@@ -24,7 +24,7 @@ public interface IKeyGrains
 }
 
 /// <summary>The activation of a key's grain, as the <see cref="ProposerCache"/> knows it.</summary>
-public interface IKeyActivation
+internal interface IKeyActivation
 {
     /// <summary>Asks the grain to deactivate. Called under a lock, so it must only queue the work.</summary>
     void Evict();

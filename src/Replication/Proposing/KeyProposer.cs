@@ -10,7 +10,7 @@ namespace OrleansKv.Replication.Proposing;
 /// <summary>
 /// Does the I/O for one key's proposer: sends its requests to the replicas and passes their answers back.
 /// </summary>
-public sealed class KeyProposer : IProposer, IDisposable
+internal sealed class KeyProposer : IProposer, IDisposable
 {
     private readonly Key _key;
     private readonly InitialTerm? _initialTerm;

@@ -9,7 +9,7 @@ namespace OrleansKv.Replication.Proposing;
 /// bulk work, during a burst of accesses to idle keys, and while the silo is down. If the grain does not start a call
 /// in time, this node submits the call directly, so a failing silo causes no unknown outcomes.
 /// </summary>
-public sealed class LocalProposers(OperationClock clock, ProposerCache cache) : IProposer
+internal sealed class LocalProposers(OperationClock clock, ProposerCache cache) : IProposer
 {
     /// <summary>
     /// The calls sent to grains that may not have started yet, oldest first. Also the lock for this queue and the

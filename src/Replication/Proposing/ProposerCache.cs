@@ -14,7 +14,7 @@ namespace OrleansKv.Replication.Proposing;
 /// unless it was used since the previous sweep.
 /// </remarks>
 /// <param name="capacity">In bytes.</param>
-public sealed class ProposerCache(ReplicaSet replicas, Func<Key, KeyProposer> newProposer, long capacity)
+internal sealed class ProposerCache(ReplicaSet replicas, Func<Key, KeyProposer> newProposer, long capacity)
 {
     /// <summary>The memory of an activation without its value. An entry without a grain is charged the same.</summary>
     public const int EntryBytes = 14 * 1024;

@@ -6,7 +6,7 @@ using OrleansKv.Replication.Reads;
 namespace OrleansKv.Replication.Proposing;
 
 /// <summary>An operation on its way to the proposer of its key, with the task that its caller awaits.</summary>
-public sealed class ProposerCall(KeyCommand? command, Deadline deadline) : Proposal(command, deadline.Milliseconds)
+internal sealed class ProposerCall(KeyCommand? command, Deadline deadline) : Proposal(command, deadline.Milliseconds)
 {
     private readonly TaskCompletionSource<Proposed> _done = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private OpenSpan? _span;
@@ -45,7 +45,7 @@ public sealed class ProposerCall(KeyCommand? command, Deadline deadline) : Propo
 
 /// <summary>The result of an operation at a proposer.</summary>
 /// <param name="Entry">The chosen entry that the proposer saw; null if no entry was proven chosen.</param>
-public readonly record struct Proposed(Outcome Result, Entry? Entry)
+internal readonly record struct Proposed(Outcome Result, Entry? Entry)
 {
     internal ProvenEntry? Proven => Entry is null ? null : new(Entry);
 }

@@ -1,7 +1,7 @@
 namespace OrleansKv.Replication.Proposing;
 
 /// <summary>A node's thread-safe source of random numbers, such as back-offs, reproducible from one seed.</summary>
-public sealed class Seeds(int seed) : Random(seed)
+internal sealed class Seeds(int seed) : Random(seed)
 {
     private readonly Lock _gate = new();
 

@@ -3,7 +3,7 @@ using OrleansKv.Replication.Cluster;
 namespace OrleansKv.Replication.Quorums;
 
 /// <summary>The reasons for which this node rejects operations. A reason that does not apply now is null.</summary>
-public sealed class Refusals(INodeState node, ReplicaSet replicas)
+internal sealed class Refusals(INodeState node, ReplicaSet replicas)
 {
     internal const string NoAnswer = "No majority of the replicas answered in time.";
 

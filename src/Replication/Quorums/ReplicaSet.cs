@@ -7,7 +7,7 @@ using OrleansKv.Replication.Peers;
 namespace OrleansKv.Replication.Quorums;
 
 /// <summary>The replicas that a round asks, and whether a majority of them is reachable.</summary>
-public sealed class ReplicaSet(IReplicaLinks listed, ITermSource terms, INodeState node, OperationClock clock)
+internal sealed class ReplicaSet(IReplicaLinks listed, ITermSource terms, INodeState node, OperationClock clock)
     : IVoterClocks
 {
     /// <summary>Longest wait, in milliseconds, for an unreachable majority.</summary>

@@ -4,7 +4,7 @@ using OrleansKv.Replication.Diagnostics;
 namespace OrleansKv.Replication.Reads;
 
 /// <summary>A get as the key's grain sees it (rule R123). Members run on any thread, and must not block.</summary>
-public interface IGrainRead
+internal interface IGrainRead
 {
     long Epoch { get; }
 

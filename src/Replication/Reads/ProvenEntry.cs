@@ -4,7 +4,7 @@ namespace OrleansKv.Replication.Reads;
 
 /// <summary>The state of a key that a majority has confirmed.</summary>
 /// <param name="Entry">The chosen entry; null if the key is proven to have none.</param>
-public sealed record ProvenEntry(Entry? Entry)
+internal sealed record ProvenEntry(Entry? Entry)
 {
     /// <summary>The clear epoch in which the entry was proven.</summary>
     public long Epoch { get; init; } = Entry?.Epoch ?? 0;

@@ -4,7 +4,7 @@ namespace OrleansKv.Replication.Reads;
 /// Bounds the number and total size of the operations waiting at all proposers of this process. Each key has its own
 /// bound, but the number of keys is unlimited.
 /// </summary>
-public sealed class WaitingOperations(
+internal sealed class WaitingOperations(
     int most = Limits.WaitingOperations, long mostBytes = Limits.WaitingBytes)
 {
     /// <summary>Overhead bytes per operation: its queue node, its task and its share of a timer.</summary>

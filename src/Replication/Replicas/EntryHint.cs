@@ -6,7 +6,7 @@ namespace OrleansKv.Replication.Replicas;
 /// The entry that this node's replica holds for a key. It may be outdated, or never have been chosen, so it may trigger
 /// work but must not decide it (rule R162). A hint therefore does not expose its entry, or its revision as a number.
 /// </summary>
-public sealed class EntryHint(Entry entry)
+internal sealed class EntryHint(Entry entry)
 {
     public RevisionHint Revision => new(entry.Revision);
 

@@ -8,7 +8,7 @@ namespace OrleansKv.Replication.Replicas;
 /// This node's Paxos acceptor and its store. One writer thread commits the waiting requests in a bounded batch and then
 /// replies (group commit). Requests that change nothing are answered immediately, from committed state.
 /// </summary>
-public sealed class Replica : IDisposable
+internal sealed class Replica : IDisposable
 {
     /// <summary>The most requests in one commit. It bounds how long the first of them waits for its reply.</summary>
     private const int MaxBatch = 4096;

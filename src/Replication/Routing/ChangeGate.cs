@@ -9,7 +9,7 @@ namespace OrleansKv.Replication.Routing;
 /// Rejects client changes that this node must not begin, and counts the changes in progress. Before a node is removed
 /// from the cluster it waits for those changes, because afterward it could not learn their outcomes.
 /// </summary>
-public sealed class ChangeGate(
+internal sealed class ChangeGate(
     INodeState role, ReplicaSet replicas, ITermSource terms, OperationClock clock, PauseDetector pauses,
     Refusals refusals)
 {

@@ -10,7 +10,7 @@ namespace OrleansKv.Replication.Routing;
 /// Determines which node owns a key (rule R110). The answer routes changes, locks and gets, places the key's grain, and
 /// goes into the status for client routing. Nodes may briefly disagree, which costs speed but never safety.
 /// </summary>
-public sealed class KeyOwners
+internal sealed class KeyOwners
 {
     private readonly INodeState _role;
     private readonly ReplicaSet _replicas;

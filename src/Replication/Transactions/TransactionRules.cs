@@ -5,7 +5,7 @@ using OrleansKv.Replication.Retries;
 namespace OrleansKv.Replication.Transactions;
 
 /// <summary>Derives a transaction's input and its writes from entries. No I/O.</summary>
-public static class TransactionRules
+internal static class TransactionRules
 {
     public static readonly Outcome Done = new Outcome.Committed(0, false);
 

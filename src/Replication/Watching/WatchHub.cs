@@ -13,7 +13,7 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Watching;
 
 /// <summary>Opens and serves a node's watches, which follow the changes of its own replica.</summary>
-public sealed class WatchHub : IWatchable, IDisposable
+internal sealed class WatchHub : IWatchable, IDisposable
 {
     /// <summary>
     /// Seconds for which a node may lack a majority, or its disk may hang, before its watches end. A shorter stall only

@@ -10,7 +10,7 @@ namespace OrleansKv.Silo.Membership;
 /// Creates the membership table and the queries that Orleans reads from it, if they are missing. Other clusters may
 /// share the database, so nothing that exists is changed, and a complete schema needs no right to create tables.
 /// </summary>
-public static class MembershipSchema
+internal static class MembershipSchema
 {
     public const string Sqlite = "System.Data.SQLite";
     public const string PostgreSql = "Npgsql";

@@ -7,7 +7,7 @@ namespace OrleansKv.Storage;
 /// its peers, so clients must not be able to take them all.
 /// </summary>
 /// <param name="Limit">The limit of the system, 'ulimit -n'; null: there is none, or it is not known.</param>
-public sealed record OpenFiles(int? Limit)
+internal sealed record OpenFiles(int? Limit)
 {
     private const string LinuxFile = "/proc/self/limits";
 

@@ -12,7 +12,7 @@ namespace OrleansKv.Storage;
 /// The scrub reads a snapshot: hard links to the store's files in a sibling folder, which is deleted at the end. Until
 /// then, files that the store deletes still take disk space.
 /// </remarks>
-public sealed class StoreScrub : IDisposable
+internal sealed class StoreScrub : IDisposable
 {
     /// <summary>The number of bytes after which one <see cref="Step"/> returns.</summary>
     internal const int StepBytes = 256 * 1024;

@@ -6,7 +6,7 @@ namespace OrleansKv.Storage;
 /// A replica's state in memory, with atomic batches but no durability. Used by the simulation, by in-memory test nodes,
 /// and as a non-voting placeholder by a node whose data folder belongs to another node.
 /// </summary>
-public sealed class MemoryStore : IAcceptorStore
+internal sealed class MemoryStore : IAcceptorStore
 {
     private readonly Dictionary<Key, StoredRow> _rows;
     private readonly Dictionary<NodeId, PeerProgress> _progress;

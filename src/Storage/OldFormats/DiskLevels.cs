@@ -4,7 +4,7 @@ namespace OrleansKv.Storage;
 /// The feature level at which each part of the disk format was introduced. A disk below that level still records
 /// restarts and configuration changes, but must stay readable by the release that wrote it (rule R146).
 /// </summary>
-public static class DiskLevels
+internal static class DiskLevels
 {
     /// <summary>
     /// The first level that can store a change of voters in progress, or a configuration without this disk.

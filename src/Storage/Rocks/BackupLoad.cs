@@ -12,7 +12,7 @@ namespace OrleansKv.Storage;
 /// Batches bypass the write-ahead log, and the file need not be sorted. Ingesting sorted files would save only about
 /// 20%, because most of the time is spent decompressing and compressing.
 /// </remarks>
-public static class BackupLoad
+internal static class BackupLoad
 {
     /// <summary>The size of a write batch: small enough that its rows are garbage collected in gen 0.</summary>
     private const int BatchBytes = 256 * 1024;

@@ -7,7 +7,7 @@ namespace OrleansKv.Storage;
 /// A data folder that this process has locked and inspected, but not yet opened for writing. Lets a node check that the
 /// store is readable and its own before it writes anything.
 /// </summary>
-public sealed class LockedStore : IDisposable
+internal sealed class LockedStore : IDisposable
 {
     private readonly StoreOptions _options;
     private bool _isDatabase;
@@ -121,7 +121,7 @@ public sealed class LockedStore : IDisposable
 }
 
 /// <summary>The metadata that tells which node and cluster a store belongs to.</summary>
-public sealed record StorePeek(StoreIdentity Identity, ClusterConfiguration? Configuration)
+internal sealed record StorePeek(StoreIdentity Identity, ClusterConfiguration? Configuration)
 {
     public StoreOrigin? Origin { get; init; }
 

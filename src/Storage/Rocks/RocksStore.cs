@@ -8,7 +8,7 @@ namespace OrleansKv.Storage;
 /// The state of a replica in a RocksDB database. src/Storage/FORMAT.md describes the format, and
 /// docs/internals/storage.md the design.
 /// </summary>
-public sealed class RocksStore : IAcceptorStore
+internal sealed class RocksStore : IAcceptorStore
 {
     /// <summary>How long a shutdown waits for its flush. After a timeout, the WAL still has every commit.</summary>
     private static readonly TimeSpan LongestLastFlush = TimeSpan.FromSeconds(6);

@@ -9,7 +9,7 @@ namespace OrleansKv.Storage;
 /// Reads the store of a stopped node for a recovery, without changing its folder. Damaged records are skipped and
 /// counted.
 /// </summary>
-public sealed class StoreSalvage : IDisposable
+internal sealed class StoreSalvage : IDisposable
 {
     /// <summary>An exclusive upper bound on change numbers.</summary>
     private const long ChangeEnd = 1L << 56;

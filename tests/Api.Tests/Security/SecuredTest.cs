@@ -10,13 +10,13 @@ public abstract class SecuredTest : IAsyncLifetime
 
     protected FakeTimeProvider Time { get; } = new();
 
-    protected MemorySystem Settings { get; } = new();
+    private protected MemorySystem Settings { get; } = new();
 
-    protected ScriptedWatch Watch { get; } = new();
+    private protected ScriptedWatch Watch { get; } = new();
 
     protected FixedView View { get; } = new();
 
-    protected ApiNode Node => _node!;
+    private protected ApiNode Node => _node!;
 
     public async Task InitializeAsync()
     {

@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging;
 namespace OrleansKv.Api.Tests.Support;
 
 /// <summary>An <see cref="ApiServer"/>, and a client that checks its answers against OpenAPI.</summary>
-public sealed class ApiNode : IAsyncDisposable
+internal sealed class ApiNode : IAsyncDisposable
 {
     private readonly HttpClient _client = new();
     private ApiServer _server = null!;

@@ -12,19 +12,19 @@ public abstract class ApiTest : IAsyncLifetime
 
     protected FixedView View { get; } = new();
 
-    protected ScriptedControl Control { get; } = new();
+    private protected ScriptedControl Control { get; } = new();
 
     /// <summary>Null: the store keeps none.</summary>
-    protected virtual IHistoryStore? HistoryStore => null;
+    private protected virtual IHistoryStore? HistoryStore => null;
 
-    protected ApiNode Node => _node!;
+    private protected ApiNode Node => _node!;
 
     public async Task InitializeAsync() =>
         _node = await ApiNode.StartAsync(CreateStore(), View, Clock, control: Control, histories: HistoryStore);
 
     public async Task DisposeAsync() => await Node.DisposeAsync();
 
-    protected virtual IKeyValueStore CreateStore() => new MemoryStore(Clock);
+    private protected virtual IKeyValueStore CreateStore() => new MemoryStore(Clock);
 
     protected static StringContent Json(string body) => new(body, Encoding.UTF8, "application/json");
 

@@ -1,7 +1,7 @@
 namespace OrleansKv.Api.Tests.Support;
 
 /// <summary>Histories that the test writes down, and policies in memory.</summary>
-public sealed class ScriptedHistories : IHistoryStore
+internal sealed class ScriptedHistories : IHistoryStore
 {
     private PolicyTable _policies = PolicyTable.Empty;
 

@@ -5,7 +5,7 @@ using System.Text;
 namespace OrleansKv.Api.Tests.Support;
 
 /// <summary>A client that stops in the middle: of its request, or of the answer.</summary>
-public sealed class SlowClient : IDisposable
+internal sealed class SlowClient : IDisposable
 {
     private readonly Socket _socket = new(SocketType.Stream, ProtocolType.Tcp) { ReceiveBufferSize = 4096 };
 

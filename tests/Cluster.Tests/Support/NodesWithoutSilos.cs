@@ -13,7 +13,7 @@ public sealed class NodesWithoutSilos : IAsyncLifetime
         Nodes = [.. addresses.Keys.Order().Select(id => new SiloNode(id, addresses, _folder[id.ToString()]))];
     }
 
-    public IReadOnlyList<SiloNode> Nodes { get; }
+    internal IReadOnlyList<SiloNode> Nodes { get; }
 
     public async Task InitializeAsync()
     {

@@ -73,7 +73,7 @@ public sealed class PostgreSql : IAsyncLifetime
     }
 
     /// <summary>An empty database for one test.</summary>
-    public async Task<MembershipOptions> NewDatabaseAsync()
+    internal async Task<MembershipOptions> NewDatabaseAsync()
     {
         var name = $"test{Guid.NewGuid():N}";
         await ExecuteAsync("postgres", $"CREATE DATABASE {name}");

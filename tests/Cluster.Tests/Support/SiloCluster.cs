@@ -39,9 +39,9 @@ public sealed class SiloCluster : IAsyncLifetime
 
     public OrleansKvTestCluster Store => _store!;
 
-    public IReadOnlyList<SiloNode> Nodes { get; }
+    internal IReadOnlyList<SiloNode> Nodes { get; }
 
-    public IReadOnlyList<SiloNode> Running => [.. Nodes.Where(n => n.Silo is not null)];
+    internal IReadOnlyList<SiloNode> Running => [.. Nodes.Where(n => n.Silo is not null)];
 
     public IGrainFactory Client => Store.Grains;
 
@@ -49,17 +49,17 @@ public sealed class SiloCluster : IAsyncLifetime
     public NodeLog Log { get; } = new();
 
     /// <summary>For each change, the node whose grain was first asked to propose it.</summary>
-    public ConcurrentDictionary<OperationId, NodeId> Proposers { get; } = [];
+    internal ConcurrentDictionary<OperationId, NodeId> Proposers { get; } = [];
 
     /// <summary>For each key, the node whose store grain was last called to change it.</summary>
-    public ConcurrentDictionary<string, NodeId> Gateways { get; } = [];
+    internal ConcurrentDictionary<string, NodeId> Gateways { get; } = [];
 
     private NodeId[] Ids => [.. Nodes.Select(n => n.Id)];
 
-    public SiloNode Owner(string key) => Nodes.Single(n => n.Id == Rendezvous.Owner(key, Ids));
+    internal SiloNode Owner(string key) => Nodes.Single(n => n.Id == Rendezvous.Owner(key, Ids));
 
     /// <summary>A key that no other test uses, owned by a node when all are there.</summary>
-    public string NewKey(NodeId? owner = null)
+    internal string NewKey(NodeId? owner = null)
     {
         while (true)
         {
@@ -83,15 +83,15 @@ public sealed class SiloCluster : IAsyncLifetime
     }
 
     /// <summary>Waits until every running replica gives the keys to these nodes.</summary>
-    public Task AgreeOnOwnersAsync(params NodeId[] owners) => Poll.UntilAsync(
+    internal Task AgreeOnOwnersAsync(params NodeId[] owners) => Poll.UntilAsync(
         $"all take {string.Join(',', owners)} for the owners",
         () => Nodes.Where(n => n.HasReplica).All(n => n.Host.Owners.Eligible == NodeSet.Of(owners)));
 
     /// <summary>Kills the whole node, silo and replica, without a handover.</summary>
-    public Task KillAsync(SiloNode node) => Store.Nodes[node.Id.Number - 1].KillAsync();
+    internal Task KillAsync(SiloNode node) => Store.Nodes[node.Id.Number - 1].KillAsync();
 
     /// <summary>Kills only the silo: the replica keeps answering, so only Orleans can notice.</summary>
-    public Task KillSiloAsync(SiloNode node) => _group.Silos.EndAsync(node.Inner, isOrderly: false);
+    internal Task KillSiloAsync(SiloNode node) => _group.Silos.EndAsync(node.Inner, isOrderly: false);
 
     /// <summary>Waits until every running replica holds the last write of these keys.</summary>
     public Task ReplicatedAsync(params IEnumerable<string> keys) =>
@@ -103,7 +103,7 @@ public sealed class SiloCluster : IAsyncLifetime
     public static Task RefillActivationsAsync() => Task.Delay(100);
 
     /// <summary>Where a key's grain is active now, over all silos.</summary>
-    public async Task<IReadOnlyList<SiloNode>> ActivationsAsync(string key)
+    internal async Task<IReadOnlyList<SiloNode>> ActivationsAsync(string key)
     {
         var grains = Running[0].Grains;
         var id = grains.GetGrain<IKeyGrain>(key).GetGrainId();

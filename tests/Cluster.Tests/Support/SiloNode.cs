@@ -9,7 +9,7 @@ using OrleansKv.TestingHost.Nodes;
 namespace OrleansKv.Cluster.Tests.Support;
 
 /// <summary>The inside of a node of the test cluster.</summary>
-public sealed class SiloNode : IClusterView
+internal sealed class SiloNode : IClusterView
 {
     /// <summary>A node without a silo, outside a test cluster.</summary>
     public SiloNode(NodeId id, IReadOnlyDictionary<NodeId, NodeAddress> nodes, string folder)

@@ -5,7 +5,7 @@ using OrleansKv.Consensus.Codec;
 namespace OrleansKv.Consensus.Tests.Codec;
 
 /// <summary>Encodes and decodes messages; no bytes may be left over.</summary>
-public static class Bytes
+internal static class Bytes
 {
     public static byte[] Of(Request request)
     {

@@ -52,7 +52,7 @@ public sealed class GoldenTests
         }
     }
 
-    public static TheoryData<Request, string> Requests() => new()
+    public static TheoryData Requests() => new TheoryData<Request, string>
     {
         { new Request.Prepare(Name, 1, Second), "01" + "01" + KeyHex + BallotHex },
         { new Request.Accept(Name, 1, Second, Full), "02" + "01" + KeyHex + BallotHex + EntryHex },
@@ -84,7 +84,7 @@ public sealed class GoldenTests
         { new Request.Erase(Name, 1, default), "07" + "01" + KeyHex + NoBallotHex },
     };
 
-    public static TheoryData<Reply, string> Replies() => new()
+    public static TheoryData Replies() => new TheoryData<Reply, string>
     {
         { new Reply.Promise(Second, Full, 5), "01" + BallotHex + "01" + EntryHex + "05" + NoBallotHex },
         { new Reply.Promise(default, null, 9) { Reconciled = Second }, "01" + NoBallotHex + "00" + "09" + BallotHex },
@@ -101,7 +101,7 @@ public sealed class GoldenTests
 
     [Theory]
     [MemberData(nameof(Requests))]
-    public void A_request_has_these_bytes(Request request, string hex)
+    internal void A_request_has_these_bytes(Request request, string hex)
     {
         Assert.Equal(hex, Convert.ToHexString(Bytes.Of(request)));
         Assert.Equal(request, Bytes.Request(Convert.FromHexString(hex)));
@@ -109,7 +109,7 @@ public sealed class GoldenTests
 
     [Theory]
     [MemberData(nameof(Replies))]
-    public void A_reply_has_these_bytes(Reply reply, string hex)
+    internal void A_reply_has_these_bytes(Reply reply, string hex)
     {
         Assert.Equal(hex, Convert.ToHexString(Bytes.Of(reply)));
         Assert.Equal(reply, Bytes.Reply(Convert.FromHexString(hex)));

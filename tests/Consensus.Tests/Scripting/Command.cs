@@ -3,7 +3,7 @@ using OrleansKv.Consensus;
 namespace OrleansKv.Consensus.Tests.Scripting;
 
 /// <summary>A command line of a script: a verb, words, and name=value pairs.</summary>
-public sealed class Command
+internal sealed class Command
 {
     private readonly List<string> _words = [];
     private readonly Dictionary<string, string> _named = [];

@@ -8,7 +8,7 @@ namespace OrleansKv.Consensus.Tests.Scripting;
 /// is its third accept, 2.B#4/3 the same in boot 4. Entries: x@5 is value x at revision 5, -@5 a tombstone;
 /// epoch 1, since 0 and no ids are the defaults.
 /// </summary>
-public static class Notation
+internal static class Notation
 {
     private const string None = "none";
 

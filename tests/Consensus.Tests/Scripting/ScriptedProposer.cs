@@ -6,7 +6,7 @@ namespace OrleansKv.Consensus.Tests.Scripting;
 /// A real proposer whose network is the script: every broadcast is kept, so that any copy can reach any replica
 /// at any time, twice, or never.
 /// </summary>
-public sealed class ScriptedProposer(string name, Key key, ITermSource terms)
+internal sealed class ScriptedProposer(string name, Key key, ITermSource terms)
 {
     public const long RoundTimeout = 100;
 

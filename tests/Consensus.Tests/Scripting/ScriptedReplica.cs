@@ -3,7 +3,7 @@ using OrleansKv.Consensus;
 namespace OrleansKv.Consensus.Tests.Scripting;
 
 /// <summary>A replica whose disk is this object: a step is stored before anyone sees its reply.</summary>
-public sealed class ScriptedReplica
+internal sealed class ScriptedReplica
 {
     private readonly Dictionary<Key, Register> _rows = [];
 

@@ -39,9 +39,11 @@ public sealed class FrontEndNode : IAsyncLifetime, ILocalEngine, IStoreSilos
     private IHost _silo = null!;
     private IHost _client = null!;
 
-    public StoreEngine Engine { get; private set; } = null!;
+    internal StoreEngine Engine { get; private set; } = null!;
 
-    public GuardedStore Store { get; private set; } = null!;
+    StoreEngine ILocalEngine.Engine => Engine;
+
+    internal GuardedStore Store { get; private set; } = null!;
 
     public ClusterStatus Status => _replica.Status;
 

@@ -3,7 +3,7 @@ using OrleansKv.Backups;
 namespace OrleansKv.Engine.Tests.FrontEnds;
 
 /// <summary>The store of a replica, which a test can keep from reaching a majority.</summary>
-public sealed class GuardedStore(INodeStore inner) : INodeStore
+internal sealed class GuardedStore(INodeStore inner) : INodeStore
 {
     private const string Reason = "No majority answered.";
 

@@ -111,7 +111,7 @@ public sealed class CensusComparisonTests : IDisposable
 
     [Theory]
     [InlineData(DiskRoom.Low, 1), InlineData(DiskRoom.Ample, Keys / 2)]
-    public async Task A_comparison_ends_when_space_is_needed_or_after_too_many_lookups(DiskRoom room, int writes)
+    internal async Task A_comparison_ends_when_space_is_needed_or_after_too_many_lookups(DiskRoom room, int writes)
     {
         Peer.Store.Damage(Samples.Key(Keys - 20), null);
         Peer.Instead = _ =>

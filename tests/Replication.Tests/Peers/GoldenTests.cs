@@ -35,7 +35,7 @@ public sealed class GoldenTests
     private static readonly Guid Other = new(Convert.FromHexString(OtherHex));
     private static readonly PeerStatus Status = new(true, 300, 2, 128, Time, 3, false, true);
 
-    public static TheoryData<PeerRequest, string> Requests() => new()
+    public static TheoryData Requests() => new TheoryData<PeerRequest, string>
     {
         { new PeerRequest.Protocol(new Request.AskEpoch()), "01" + "05" },
         { PeerRequest.Ping.Instance, "02" },
@@ -123,7 +123,7 @@ public sealed class GoldenTests
         },
     };
 
-    public static TheoryData<PeerReply, string> Replies() => new()
+    public static TheoryData Replies() => new TheoryData<PeerReply, string>
     {
         { new PeerReply.Protocol(Reply.Acceptance.Instance), "01" + "02" },
         { new PeerReply.Pong(Status), "02" + StatusHex },
@@ -206,7 +206,7 @@ public sealed class GoldenTests
     };
 
     /// <summary>How forwarded operations end.</summary>
-    public static TheoryData<PeerReply, string> Outcomes() => new()
+    public static TheoryData Outcomes() => new TheoryData<PeerReply, string>
     {
         { new PeerReply.Written(new Outcome.Committed(300, true)), "06" + "01" + "AC02" + "01" },
         { new PeerReply.Written(new Outcome.ConditionFailed(300)), "06" + "02" + "AC02" },
@@ -233,7 +233,7 @@ public sealed class GoldenTests
     };
 
     /// <summary>Without the checksum at the end.</summary>
-    public static TheoryData<Hello, string> Hellos() => new()
+    public static TheoryData Hellos() => new TheoryData<Hello, string>
     {
         {
             new(B, Disk, "A,B", false, null) { Starts = StartHistory.First(Other) },
@@ -280,7 +280,7 @@ public sealed class GoldenTests
 
     [Theory]
     [MemberData(nameof(Requests))]
-    public void A_request_has_these_bytes(PeerRequest request, string hex)
+    internal void A_request_has_these_bytes(PeerRequest request, string hex)
     {
         Assert.Equal(hex, Written(to => PeerRequestCodec.Write(to, request)));
         var from = new ByteReader(Convert.FromHexString(hex));
@@ -292,7 +292,7 @@ public sealed class GoldenTests
     [Theory]
     [MemberData(nameof(Replies))]
     [MemberData(nameof(Outcomes))]
-    public void A_reply_has_these_bytes(PeerReply reply, string hex)
+    internal void A_reply_has_these_bytes(PeerReply reply, string hex)
     {
         Assert.Equal(hex, Written(to => PeerReplyCodec.Write(to, reply)));
         var from = new ByteReader(Convert.FromHexString(hex));
@@ -303,7 +303,7 @@ public sealed class GoldenTests
 
     [Theory]
     [MemberData(nameof(Hellos))]
-    public void A_hello_has_these_bytes(Hello hello, string hex)
+    internal void A_hello_has_these_bytes(Hello hello, string hex)
     {
         ArgumentNullException.ThrowIfNull(hello);
         var bytes = Convert.FromHexString(hex);

@@ -9,7 +9,7 @@ public sealed class HelloTests
     private static readonly NodeId A = NodeId.Parse("A");
     private static readonly NodeId B = NodeId.Parse("B");
 
-    public static TheoryData<Hello> Hellos => new(
+    public static TheoryData Hellos => new TheoryData<Hello>(
         new Hello(A, Guid.NewGuid(), "A", false, null),
         new Hello(B, Guid.NewGuid(), "A,B,C", true, null, Guid.NewGuid()),
         new Hello(A, Guid.NewGuid(), "A,B", true, Configuration()),
@@ -22,7 +22,7 @@ public sealed class HelloTests
 
     [Theory]
     [MemberData(nameof(Hellos))]
-    public void A_hello_survives_the_wire(Hello hello)
+    internal void A_hello_survives_the_wire(Hello hello)
     {
         ArgumentNullException.ThrowIfNull(hello);
         Assert.Equal(hello, Hello.Decode(hello.Encode()));

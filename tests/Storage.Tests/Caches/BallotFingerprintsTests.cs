@@ -8,7 +8,7 @@ public sealed class BallotFingerprintsTests
     private static readonly Key K = Key.From("k");
     private static readonly Ballot Accepted = new(7, Samples.B, 3, 2);
 
-    public static TheoryData<Ballot, long> Others => new()
+    public static TheoryData Others => new TheoryData<Ballot, long>
     {
         { Accepted with { Counter = 8 }, 1 },
         { Accepted with { Node = Samples.A }, 1 },
@@ -20,7 +20,7 @@ public sealed class BallotFingerprintsTests
 
     [Theory]
     [MemberData(nameof(Others))]
-    public void Another_ballot_epoch_or_key_is_not_the_one_that_was_noted(Ballot other, long epoch)
+    internal void Another_ballot_epoch_or_key_is_not_the_one_that_was_noted(Ballot other, long epoch)
     {
         var seen = new BallotFingerprints(2); // every key in one bucket
         Note(seen, K);

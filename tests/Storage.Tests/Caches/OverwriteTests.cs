@@ -17,7 +17,7 @@ public sealed class OverwriteTests : IDisposable
     public OverwriteTests() =>
         _store = RocksStore.Open(_folder.Path, Samples.A, Samples.Tiny with { CacheBytes = 1 });
 
-    public static TheoryData<Register, bool> Rows => new()
+    public static TheoryData Rows => new TheoryData<Register, bool>
     {
         { Samples.Accepted(5, "v"), true },
         { Samples.Accepted(4, "another ballot"), false },
@@ -33,7 +33,8 @@ public sealed class OverwriteTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Rows))]
-    public void Only_a_value_of_the_expected_ballot_without_a_later_promise_is_left_unread(Register row, bool isUnread)
+    internal void Only_a_value_of_the_expected_ballot_without_a_later_promise_is_left_unread(
+        Register row, bool isUnread)
     {
         _store.Put(K, row);
         var found = _store.ReadToOverwrite(K, Samples.Accepted(5, "").Accepted, epoch: 1);

@@ -20,7 +20,7 @@ public class DiskReserveTests
     [InlineData(64, DiskRoom.Full)]
     [InlineData(63, DiskRoom.Exhausted)]
     [InlineData(0, DiskRoom.Exhausted)]
-    public void By_default_256_MiB_of_a_large_disk_are_reserved(long free, DiskRoom expected)
+    internal void By_default_256_MiB_of_a_large_disk_are_reserved(long free, DiskRoom expected)
     {
         _use = _use with { FreeBytes = free * MiB };
         Assert.Equal(expected, Reserve().Room);
@@ -32,7 +32,7 @@ public class DiskReserveTests
     [InlineData(256, 5000, DiskRoom.Full, 128)]
     [InlineData(8, 966, DiskRoom.Ample, 992)]
     [InlineData(8, 969, DiskRoom.Full, 4)]
-    public void Values_and_the_reclaimer_leave_room_for_a_merge_that_has_outgrown_the_reserve(
+    internal void Values_and_the_reclaimer_leave_room_for_a_merge_that_has_outgrown_the_reserve(
         long reserved, long merge, DiskRoom room, long spare)
     {
         _use = _use with { MergeBytes = merge * MiB };
@@ -63,7 +63,7 @@ public class DiskReserveTests
     [InlineData(2, DiskRoom.Ample)]
     [InlineData(1, DiskRoom.Full)]
     [InlineData(0, DiskRoom.Exhausted)]
-    public void Of_a_small_disk_5_percent_are_reserved(long free, DiskRoom expected)
+    internal void Of_a_small_disk_5_percent_are_reserved(long free, DiskRoom expected)
     {
         _use = new(0, free * MiB, 40 * MiB);
         Assert.Equal(expected, Reserve().Room);
@@ -75,7 +75,7 @@ public class DiskReserveTests
     [InlineData(125, DiskRoom.Low)]
     [InlineData(126, DiskRoom.Full)]
     [InlineData(5000, DiskRoom.Full)]
-    public void A_quota_refuses_values_and_neither_deletes_nor_compactions(long used, DiskRoom expected)
+    internal void A_quota_refuses_values_and_neither_deletes_nor_compactions(long used, DiskRoom expected)
     {
         _use = _use with { StoreBytes = used * MiB };
         var reserve = Reserve(new() { QuotaBytes = 100 * MiB });

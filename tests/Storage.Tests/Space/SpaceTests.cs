@@ -157,7 +157,7 @@ public sealed class SpaceTests : IDisposable
     [InlineData(1065, 2000, DiskRoom.Ample, true)]
     [InlineData(2, 60, DiskRoom.Low, true)]
     [InlineData(2, 2000, DiskRoom.Low, false)]
-    public void Files_are_copied_once_half_of_them_may_be_superseded(
+    internal void Files_are_copied_once_half_of_them_may_be_superseded(
         long superseded, long stored, DiskRoom room, bool isWorthwhile) =>
         Assert.Equal(isWorthwhile, SpaceReclaimer.IsWorthwhile(superseded * MiB, stored * MiB, room));
 

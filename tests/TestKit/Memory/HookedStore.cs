@@ -1,7 +1,7 @@
 namespace OrleansKv.TestKit.Memory;
 
 /// <summary>A store in memory whose calls a test can hold back, or end otherwise.</summary>
-public sealed class HookedStore(MemoryStore inner) : IKeyValueStore
+internal sealed class HookedStore(MemoryStore inner) : IKeyValueStore
 {
     public HookedStore() : this(new MemoryStore(TimeProvider.System))
     {

@@ -1,7 +1,7 @@
 namespace OrleansKv.TestKit.Memory;
 
 /// <summary>The state of restores of a <see cref="MemoryStore"/>.</summary>
-public sealed class MemoryRestores : IRestoreStore
+internal sealed class MemoryRestores : IRestoreStore
 {
     private readonly Lock _lock = new();
 

@@ -8,7 +8,7 @@ using OrleansKv.Replication.Transactions;
 namespace OrleansKv.TestKit.Memory;
 
 /// <summary>A correct store of one process: entries change as in a proposer, under a lock.</summary>
-public sealed class MemoryStore(TimeProvider clock) : IKeyValueStore
+internal sealed class MemoryStore(TimeProvider clock) : IKeyValueStore
 {
     private readonly Dictionary<Key, Entry> _entries = [];
     private readonly Dictionary<long, (BackupItem.Entry[] Entries, long Floor)> _snapshots = [];

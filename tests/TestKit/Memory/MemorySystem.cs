@@ -5,7 +5,7 @@ using OrleansKv.Engine;
 namespace OrleansKv.TestKit.Memory;
 
 /// <summary>System keys in memory.</summary>
-public sealed class MemorySystem : ISystemStore
+internal sealed class MemorySystem : ISystemStore
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<string, ReadResult.Found> _values = [];

@@ -3,7 +3,7 @@ using OrleansKv.Api;
 namespace OrleansKv.TestKit.Memory;
 
 /// <summary>Records what an operator asks for, and refuses when the test says so.</summary>
-public sealed class ScriptedControl : IClusterControl
+internal sealed class ScriptedControl : IClusterControl
 {
     public List<NodeId> Replaced { get; } = [];
 

@@ -3,7 +3,7 @@ using System.Collections.Concurrent;
 namespace OrleansKv.TestKit.Memory;
 
 /// <summary>Ends every call as the test says, and records the calls.</summary>
-public sealed class ScriptedStore : IKeyValueStore
+internal sealed class ScriptedStore : IKeyValueStore
 {
     private int _begun;
 

@@ -4,7 +4,7 @@ using System.Threading.Channels;
 namespace OrleansKv.TestKit.Memory;
 
 /// <summary>Delivers the events that the test gives it, and records its calls.</summary>
-public sealed class ScriptedWatch : IWatchable
+internal sealed class ScriptedWatch : IWatchable
 {
     private readonly Channel<WatchEvent> _events = Channel.CreateUnbounded<WatchEvent>();
     private readonly TaskCompletionSource _left = new(TaskCreationOptions.RunContinuationsAsynchronously);

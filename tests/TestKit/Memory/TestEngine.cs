@@ -4,7 +4,7 @@ using OrleansKv.Engine;
 namespace OrleansKv.TestKit.Memory;
 
 /// <summary>The engine over a store that is no replica.</summary>
-public static class TestEngine
+internal static class TestEngine
 {
     public static StoreEngine Over(
         IKeyValueStore store, TimeProvider time, LimitOptions? limits = null, IWatchable? watches = null,

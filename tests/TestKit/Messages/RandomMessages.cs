@@ -3,7 +3,7 @@ using OrleansKv.Consensus;
 namespace OrleansKv.TestKit.Messages;
 
 /// <summary>Random messages of every kind by seed, including the limits of each field.</summary>
-public sealed class RandomMessages(int seed)
+internal sealed class RandomMessages(int seed)
 {
     private readonly Random _random = new(seed);
 

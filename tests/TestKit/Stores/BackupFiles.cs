@@ -6,7 +6,7 @@ using OrleansKv.Consensus.Codec;
 namespace OrleansKv.TestKit.Stores;
 
 /// <summary>Backups that no cluster had to write.</summary>
-public static class BackupFiles
+internal static class BackupFiles
 {
     /// <param name="key">As it is stored; the value is its text.</param>
     public static BackupItem.Entry Entry(string key, long revision = 1, long expiresAt = 0)

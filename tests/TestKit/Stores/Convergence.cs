@@ -6,7 +6,7 @@ namespace OrleansKv.TestKit.Stores;
 /// A write is acknowledged by a majority. Any one replica, even that of the node that was asked, may get it later, and
 /// a watch that was opened there meanwhile delivers it as a change.
 /// </summary>
-public static class Convergence
+internal static class Convergence
 {
     /// <summary>Waits until all stores have accepted the same ballot for each of the keys.</summary>
     public static async Task WaitAsync(IReadOnlyCollection<IAcceptorStore> stores, IEnumerable<string> keys)

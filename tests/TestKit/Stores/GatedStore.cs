@@ -4,7 +4,7 @@ using OrleansKv.Storage;
 namespace OrleansKv.TestKit.Stores;
 
 /// <summary>A store whose next commit can be blocked, or whose disk can fail.</summary>
-public sealed class GatedStore(MemoryStore inner) : IAcceptorStore
+internal sealed class GatedStore(MemoryStore inner) : IAcceptorStore
 {
     private readonly ManualResetEventSlim _open = new(true);
     private int _commits;

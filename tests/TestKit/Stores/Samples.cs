@@ -4,7 +4,7 @@ using OrleansKv.Storage;
 namespace OrleansKv.TestKit.Stores;
 
 /// <summary>Registers, batches and options for the tests of the store.</summary>
-public static class Samples
+internal static class Samples
 {
     public static readonly NodeId A = NodeId.Parse("A");
     public static readonly NodeId B = NodeId.Parse("B");

@@ -5,7 +5,7 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Peers;
 
 /// <summary>The reply to a <see cref="PeerRequest"/>.</summary>
-public abstract record PeerReply
+internal abstract record PeerReply
 {
     private PeerReply()
     {
@@ -203,7 +203,7 @@ public abstract record PeerReply
 internal readonly record struct HeadDigest(UInt128 Hash, int Rows, string? Last);
 
 /// <param name="HasValue">Whether the scanned replica has a value for the key. That value may not be chosen.</param>
-public readonly record struct ScannedKey(Key Key, bool HasValue);
+internal readonly record struct ScannedKey(Key Key, bool HasValue);
 
 /// <summary>One row of a page. The default value represents a key that is not in the page.</summary>
 /// <param name="Accepted">The accepted ballot; none if the replica has no entry in the key's clear epoch.</param>
@@ -212,4 +212,4 @@ public readonly record struct ScannedKey(Key Key, bool HasValue);
 internal readonly record struct PageRow(Key Key, Ballot Accepted, bool HasValue, Entry? Entry = null);
 
 /// <param name="Accepted">The ballot that a replica has accepted for a key; none if it has no entry.</param>
-public readonly record struct HeldBallot(Ballot Accepted, bool HasValue);
+internal readonly record struct HeldBallot(Ballot Accepted, bool HasValue);

@@ -6,7 +6,7 @@ using OrleansKv.Storage;
 namespace OrleansKv.Replication.Peers;
 
 /// <summary>A request of one node to another.</summary>
-public abstract record PeerRequest
+internal abstract record PeerRequest
 {
     /// <param name="answer">Whether the reply is valid in any voter configuration, or only in the sender's.</param>
     private PeerRequest(Counts answer) => IsOfConfiguration = answer == Counts.InConfiguration;
@@ -218,7 +218,7 @@ public abstract record PeerRequest
 
 /// <summary>The keys of a listing, and their order.</summary>
 /// <param name="ShowsSystem">System keys are included (rule R51).</param>
-public readonly record struct KeySelection(KeySpan Span, bool Descending, bool ShowsSystem)
+internal readonly record struct KeySelection(KeySpan Span, bool Descending, bool ShowsSystem)
 {
     public static KeySelection Of(ListQuery query) => new(
         KeySpan.Of(query), query.Descending, Key.IsOfSystem(query.Prefix));

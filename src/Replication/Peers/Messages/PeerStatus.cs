@@ -10,7 +10,7 @@ namespace OrleansKv.Replication.Peers;
 /// <param name="IsYielding">
 /// Whether other nodes should take over this node's keys, because it is stopping or its disk hangs.
 /// </param>
-public sealed record PeerStatus(
+internal sealed record PeerStatus(
     bool HasVote, long LastChange, long Keys, long DiskBytes, long UnixTime, long Epoch, bool IsFull,
     bool IsYielding = false)
 {

@@ -8,7 +8,7 @@ namespace OrleansKv.Replication.Peers;
 /// one, has no effect.
 /// </summary>
 /// <param name="Replace">Voters that have lost their disks, and run with empty ones.</param>
-public sealed record VoterChange(NodeSet Add = default, NodeSet Remove = default, NodeSet Replace = default)
+internal sealed record VoterChange(NodeSet Add = default, NodeSet Remove = default, NodeSet Replace = default)
 {
     /// <summary>Makes exactly these nodes the voters. For tests.</summary>
     public static VoterChange To(NodeSet target) => new(target, NodeSet.First(NodeId.Last) - target);
@@ -24,5 +24,5 @@ public sealed record VoterChange(NodeSet Add = default, NodeSet Remove = default
 /// <param name="Refusal">Why the change has not begun or its outcome is unknown, and what to do.</param>
 /// <param name="IsTransient">Whether the same request may succeed later, for example once a node is up.</param>
 /// <param name="IsUndecided">Whether the change may still take effect, despite the refusal.</param>
-public sealed record VoterChangeResult(
+internal sealed record VoterChangeResult(
     NodeSet Voters, bool IsDone = false, string? Refusal = null, bool IsTransient = false, bool IsUndecided = false);

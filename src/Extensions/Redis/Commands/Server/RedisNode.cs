@@ -13,7 +13,7 @@ namespace OrleansKv.Redis.Commands;
 /// <param name="Activity">
 /// Returns a connection's callback, which gets true when the connection becomes busy and false when it is idle.
 /// </param>
-public sealed record RedisHosting(Func<long> Now, Func<ConnectionContext, Action<bool>> Activity)
+internal sealed record RedisHosting(Func<long> Now, Func<ConnectionContext, Action<bool>> Activity)
 {
     /// <summary>Where clients reach this port; null: a Sentinel cannot name this node.</summary>
     public DnsEndPoint? Address { get; init; }

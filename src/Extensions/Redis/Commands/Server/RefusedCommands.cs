@@ -7,7 +7,7 @@ namespace OrleansKv.Redis.Commands;
 /// The commands that Redis would have carried out and this node has refused. Libraries swallow such errors, so the
 /// operator must be able to see them.
 /// </summary>
-public sealed class RefusedCommands(ILoggerFactory logs)
+internal sealed class RefusedCommands(ILoggerFactory logs)
 {
     internal const string Others = "(others)";
     private const string Unnamed = "an unnamed library";

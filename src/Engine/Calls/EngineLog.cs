@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 namespace OrleansKv.Engine;
 
 /// <summary>All log messages of this project, with event ids from 290 to 299.</summary>
-internal static partial class Log
+internal static partial class EngineLog
 {
     [LoggerMessage(290, LogLevel.Information, "Requested by {Caller}: clear")]
     public static partial void ClearRequested(ILogger log, string caller);
