@@ -1,5 +1,4 @@
 using Orleans.Metadata;
-using Orleans.Runtime;
 using OrleansKv.Consensus;
 using OrleansKv.Grains.Placement;
 using OrleansKv.Replication;

@@ -1,6 +1,5 @@
 using Orleans.Concurrency;
 using Orleans.GrainDirectory;
-using Orleans.Runtime;
 using OrleansKv.Engine;
 using OrleansKv.Grains.Placement;
 using OrleansKv.Replication;

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Net;
-using Orleans.Runtime;
 using OrleansKv.Consensus;
 using OrleansKv.Replication;
 

@@ -6,7 +6,6 @@ using OrleansKv.Hosting.Backups;
 using OrleansKv.Hosting.Network;
 using OrleansKv.Hosting.Options;
 using OrleansKv.Replication;
-using OrleansKv.Replication.Replicas;
 using OrleansKv.Storage;
 
 namespace OrleansKv.Hosting;

@@ -6,7 +6,7 @@ public sealed class ResultTests : ApiTest
 {
     private readonly ScriptedStore _store = new();
 
-    public static TheoryData Ends => new TheoryData<Outcome, int, string>
+    public static IEnumerable<object?[]> Ends => new TheoryData<Outcome, int, string>
     {
         { new Outcome.NotApplied("The queue is full."), 503, "not-applied" },
         { new Outcome.InsufficientStorage("The disk of A, B is nearly full."), 507, "insufficient-storage" },

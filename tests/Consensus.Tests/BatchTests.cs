@@ -1,4 +1,3 @@
-using OrleansKv.Consensus;
 using OrleansKv.Consensus.Tests.Scripting;
 
 namespace OrleansKv.Consensus.Tests;

@@ -10,7 +10,7 @@ public sealed class InvariantTests
     private static readonly ReplicaState State = new(2, new(Low, 3));
     private static readonly Register Row = new(High, Held, Tombstone);
 
-    public static TheoryData WrongSteps => new TheoryData<string, ReplicaState, Register?>
+    public static IEnumerable<object?[]> WrongSteps => new TheoryData<string, ReplicaState, Register?>
     {
         { "clear epoch never falls", State with { Epoch = 1 }, Row },
         { "floor never falls", State with { Floor = new(Low, 2) }, Row },

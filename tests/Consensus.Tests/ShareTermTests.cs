@@ -12,7 +12,7 @@ public sealed class ShareTermTests
     private readonly ReplicaState _state =
         Acceptor.On(ReplicaState.Initial, null, Share(Term, ShareScope.NewKeys)).State;
 
-    public static TheoryData WithoutValue() => new TheoryData<string, Register?>
+    public static IEnumerable<object?[]> WithoutValue() => new TheoryData<string, Register?>
     {
         { "absent", null },
         { "only promised", new(Low, Ballot.None, null) },

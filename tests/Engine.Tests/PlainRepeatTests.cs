@@ -2,7 +2,6 @@ using System.Buffers;
 using System.Net.Http.Headers;
 using System.Text;
 using OrleansKv.Backups;
-using OrleansKv.TestKit.Memory;
 
 namespace OrleansKv.Engine.Tests;
 

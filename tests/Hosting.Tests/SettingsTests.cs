@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging;
-using OrleansKv.Hosting.Options;
 
 namespace OrleansKv.Hosting.Tests;
 

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using Orleans.Runtime;
 using Orleans.Runtime.Messaging;
 using OrleansKv.Client.Retrying;
 using OrleansKv.Grains;

@@ -1,4 +1,3 @@
-using Orleans.Runtime;
 using OrleansKv.Grains;
 
 namespace OrleansKv.Client;

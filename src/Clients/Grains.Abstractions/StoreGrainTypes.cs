@@ -1,5 +1,3 @@
-using Orleans.Runtime;
-
 namespace OrleansKv.Grains;
 
 /// <summary>The Orleans grain type names of the key grain and the store grain, as sent between processes.</summary>

@@ -14,7 +14,6 @@ using OrleansKv.Hosting.Options;
 using OrleansKv.Providers;
 using OrleansKv.Replication;
 using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Replicas;
 using OrleansKv.Storage;
 
 namespace OrleansKv.Embedded;

@@ -1,4 +1,3 @@
-using Orleans.Runtime;
 using OrleansKv.Consensus;
 
 namespace OrleansKv.Grains.Placement;

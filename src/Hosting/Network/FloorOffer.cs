@@ -1,7 +1,6 @@
 using Microsoft.AspNetCore.Http;
 using OrleansKv.Consensus.Binary;
 using OrleansKv.Replication.Peers;
-using OrleansKv.Replication.Proposing;
 
 namespace OrleansKv.Hosting.Network;
 

@@ -1,6 +1,5 @@
 using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Replicas;
 
 namespace OrleansKv.Hosting.Options;
 

@@ -257,7 +257,8 @@ internal sealed class PeerCatchUp(
     private async Task<bool> CopySortedAsync(CancellationToken cancellation)
     {
         _sorted ??= new SortedCopy(
-            link, replica, replicas, terms, clock, pace, FetchWholeAsync) { PageRows = PageRows, HasTurn = HasTurn };
+            link, replica, replicas, terms, clock, pace, FetchWholeAsync)
+        { PageRows = PageRows, HasTurn = HasTurn };
         if (await _sorted.RunAsync(_configuration, cancellation) is not { } examined) return false;
         if (examined > 0) await AdvanceAsync(examined);
         return true;

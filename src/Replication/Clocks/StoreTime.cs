@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Cluster;
 
 namespace OrleansKv.Replication.Clocks;
 

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Security.Cryptography;
 using System.Text;
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Listing;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Storage;
 

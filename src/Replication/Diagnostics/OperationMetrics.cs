@@ -1,5 +1,4 @@
 using System.Diagnostics.Metrics;
-using OrleansKv.Replication.Watching;
 
 namespace OrleansKv.Replication.Diagnostics;
 

@@ -1,4 +1,3 @@
-using OrleansKv.Consensus;
 using OrleansKv.Replication.Clocks;
 using OrleansKv.Storage;
 

@@ -2,7 +2,6 @@ using OrleansKv.Consensus;
 using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Quorums;
-using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Listing;
 

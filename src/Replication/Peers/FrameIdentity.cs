@@ -1,6 +1,5 @@
 using OrleansKv.Consensus;
 using OrleansKv.Consensus.Binary;
-using OrleansKv.Replication.Watching;
 
 namespace OrleansKv.Replication.Peers;
 

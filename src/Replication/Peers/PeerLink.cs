@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging;
-using OrleansKv.Consensus;
 using OrleansKv.Consensus.Binary;
 using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Diagnostics;

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using OrleansKv.Consensus;
 
 namespace OrleansKv.Replication.Proposing;

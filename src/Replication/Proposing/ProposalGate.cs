@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Cluster;

@@ -142,7 +142,8 @@ internal sealed class VoterChangeDriver(
         if (catchUp.IsBehind) return false;
         var handover = _handover ??=
             new Handover(
-                replicas, terms, clock, replica, mine, maintenance.RepairAsync, cancellation) { PageRows = PageRows };
+                replicas, terms, clock, replica, mine, maintenance.RepairAsync, cancellation)
+            { PageRows = PageRows };
 
         // The change must not end before every key is handed over, or a majority of the new voters could lack an
         // acknowledged write (rules R75 and R76).

@@ -1,6 +1,5 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Clocks;
-using OrleansKv.Replication.Diagnostics;
 
 namespace OrleansKv.Replication.Retries;
 

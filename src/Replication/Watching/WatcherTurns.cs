@@ -1,5 +1,4 @@
 using System.Threading.Channels;
-using OrleansKv.Consensus;
 
 namespace OrleansKv.Replication.Watching;
 

@@ -1,7 +1,6 @@
 using System.Data.Common;
 using Microsoft.Data.Sqlite;
 using Npgsql;
-using OrleansKv.Hosting.Options;
 using OrleansKv.Replication.Cluster;
 
 namespace OrleansKv.Silo.Membership;

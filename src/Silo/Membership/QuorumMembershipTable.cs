@@ -1,4 +1,3 @@
-using Orleans.Runtime;
 using OrleansKv.Providers.Membership;
 using OrleansKv.Replication;
 

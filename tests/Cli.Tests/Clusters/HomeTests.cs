@@ -1,7 +1,6 @@
+using System.Text;
 using System.Text.Json;
 using OrleansKv.Cli.Clusters;
-using OrleansKv.Cli.Tests.Support;
-using System.Text;
 
 namespace OrleansKv.Cli.Tests.Clusters;
 

@@ -2,7 +2,6 @@ using System.Text.RegularExpressions;
 using OrleansKv.Cli.Commands;
 using OrleansKv.Cli.Http;
 using OrleansKv.Cli.Tests.Support;
-using OrleansKv.Client;
 
 namespace OrleansKv.Cli.Tests.Commands;
 

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using OrleansKv.Cli.Tests.Support;
 
 namespace OrleansKv.Cli.Tests.Commands;
 

@@ -1,6 +1,5 @@
 using System.Net;
 using System.Text;
-using Orleans.Runtime;
 using OrleansKv.Cluster.Tests.Support;
 using OrleansKv.Silo.Membership;
 

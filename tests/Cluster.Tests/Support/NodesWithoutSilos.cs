@@ -1,5 +1,3 @@
-using OrleansKv.Replication;
-
 namespace OrleansKv.Cluster.Tests.Support;
 
 /// <summary>Three nodes in this process without silos.</summary>

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Npgsql;
-using OrleansKv.Hosting.Options;
 using OrleansKv.Silo.Membership;
 using OrleansKv.TestKit.Processes;
 

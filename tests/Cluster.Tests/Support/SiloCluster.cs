@@ -2,8 +2,6 @@ using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
-using Orleans.Hosting;
-using Orleans.Runtime;
 using OrleansKv.Consensus;
 using OrleansKv.Grains;
 using OrleansKv.Grains.Placement;
@@ -11,10 +9,10 @@ using OrleansKv.Hosting.Options;
 using OrleansKv.Replication.Proposing;
 using OrleansKv.Silo;
 using OrleansKv.Storage;
-using OrleansKv.TestKit.Memory;
-using OrleansKv.TestKit.Stores;
 using OrleansKv.TestingHost;
 using OrleansKv.TestingHost.Nodes;
+using OrleansKv.TestKit.Memory;
+using OrleansKv.TestKit.Stores;
 
 namespace OrleansKv.Cluster.Tests.Support;
 

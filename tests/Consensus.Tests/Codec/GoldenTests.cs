@@ -52,7 +52,7 @@ public sealed class GoldenTests
         }
     }
 
-    public static TheoryData Requests() => new TheoryData<Request, string>
+    public static IEnumerable<object?[]> Requests() => new TheoryData<Request, string>
     {
         { new Request.Prepare(Name, 1, Second), "01" + "01" + KeyHex + BallotHex },
         { new Request.Accept(Name, 1, Second, Full), "02" + "01" + KeyHex + BallotHex + EntryHex },
@@ -84,7 +84,7 @@ public sealed class GoldenTests
         { new Request.Erase(Name, 1, default), "07" + "01" + KeyHex + NoBallotHex },
     };
 
-    public static TheoryData Replies() => new TheoryData<Reply, string>
+    public static IEnumerable<object?[]> Replies() => new TheoryData<Reply, string>
     {
         { new Reply.Promise(Second, Full, 5), "01" + BallotHex + "01" + EntryHex + "05" + NoBallotHex },
         { new Reply.Promise(default, null, 9) { Reconciled = Second }, "01" + NoBallotHex + "00" + "09" + BallotHex },

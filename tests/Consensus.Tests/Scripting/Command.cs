@@ -1,5 +1,3 @@
-using OrleansKv.Consensus;
-
 namespace OrleansKv.Consensus.Tests.Scripting;
 
 /// <summary>A command line of a script: a verb, words, and name=value pairs.</summary>

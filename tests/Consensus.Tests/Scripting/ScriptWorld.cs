@@ -1,5 +1,3 @@
-using OrleansKv.Consensus;
-
 namespace OrleansKv.Consensus.Tests.Scripting;
 
 /// <summary>Three replicas A, B and C with proposers, driven by the commands of a script.</summary>

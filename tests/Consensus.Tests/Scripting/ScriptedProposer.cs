@@ -1,5 +1,3 @@
-using OrleansKv.Consensus;
-
 namespace OrleansKv.Consensus.Tests.Scripting;
 
 /// <summary>

@@ -1,5 +1,3 @@
-using OrleansKv.Consensus;
-
 namespace OrleansKv.Consensus.Tests.Scripting;
 
 /// <summary>A replica whose disk is this object: a step is stored before anyone sees its reply.</summary>

@@ -5,7 +5,6 @@ using OrleansKv.Consensus;
 using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
-using OrleansKv.Replication.Support;
 using OrleansKv.Storage;
 using OrleansKv.TestKit.Stores;
 

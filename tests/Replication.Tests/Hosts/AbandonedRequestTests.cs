@@ -1,8 +1,5 @@
 using System.Diagnostics.Metrics;
-using OrleansKv.Consensus;
 using OrleansKv.Engine;
-using OrleansKv.Replication.Replicas;
-using OrleansKv.Replication.Support;
 
 namespace OrleansKv.Replication.Hosts;
 

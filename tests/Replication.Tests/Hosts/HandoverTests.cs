@@ -1,6 +1,5 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Clocks;
-using OrleansKv.Replication.Support;
 using OrleansKv.TestKit.Stores;
 
 namespace OrleansKv.Replication.Hosts;

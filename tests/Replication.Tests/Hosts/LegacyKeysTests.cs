@@ -1,5 +1,4 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Replicas;
 using OrleansKv.Replication.Support;
 using OrleansKv.Storage;
 

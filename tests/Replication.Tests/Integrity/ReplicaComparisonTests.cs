@@ -28,7 +28,8 @@ public sealed class ReplicaComparisonTests
                 return new PeerReply.Digest(1, store.Digest(digest.After, digest.UpTo));
             };
         var comparison = new ReplicaComparison(
-            bench.Role, bench.Replicas, bench.Clock, (_, _) => Task.FromResult(true), 1) { Rate = 1L << 40 };
+            bench.Role, bench.Replicas, bench.Clock, (_, _) => Task.FromResult(true), 1)
+        { Rate = 1L << 40 };
         await comparison.RunAsync(Samples.Key(start).Text, default).Soon();
         Assert.Equal(Samples.Key(start).Text, starts[0]);
         Assert.Equal(1200, comparison.Status(default).Keys);
@@ -52,7 +53,8 @@ public sealed class ReplicaComparisonTests
                 _ => null,
             };
         var comparison = new ReplicaComparison(
-            bench.Role, bench.Replicas, bench.Clock, (_, _) => Task.FromResult(true), 2) { Rate = 1 << 20 };
+            bench.Role, bench.Replicas, bench.Clock, (_, _) => Task.FromResult(true), 2)
+        { Rate = 1 << 20 };
         var error = await Assert.ThrowsAsync<IOException>(() => comparison.RunAsync(null, default).Soon());
         Assert.Contains("answered for different keys", error.Message, StringComparison.Ordinal);
     }

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using OrleansKv.Replication.Hosts;
-using OrleansKv.Replication.Support;
 
 namespace OrleansKv.Replication.Listing;
 

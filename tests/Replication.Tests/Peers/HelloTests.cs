@@ -9,7 +9,7 @@ public sealed class HelloTests
     private static readonly NodeId A = NodeId.Parse("A");
     private static readonly NodeId B = NodeId.Parse("B");
 
-    public static TheoryData Hellos => new TheoryData<Hello>(
+    public static IEnumerable<object?[]> Hellos => new TheoryData<Hello>(
         new Hello(A, Guid.NewGuid(), "A", false, null),
         new Hello(B, Guid.NewGuid(), "A,B,C", true, null, Guid.NewGuid()),
         new Hello(A, Guid.NewGuid(), "A,B", true, Configuration()),

@@ -35,7 +35,8 @@ public sealed class BusyHandoverTests : IDisposable
         var voters = new ClusterConfiguration(
             Guid.Empty, 0, [.. _bench.Links.Select(link => new Voter(link.Node, link.Store.Identity.DiskId))]);
         _handover = new(
-            _bench.Replicas, _bench.Terms, _bench.Clock, _replica, voters, RepairAsync, default) { PageRows = 10 };
+            _bench.Replicas, _bench.Terms, _bench.Clock, _replica, voters, RepairAsync, default)
+        { PageRows = 10 };
     }
 
     public void Dispose() => _replica.Dispose();

@@ -3,7 +3,6 @@ using OrleansKv.Replication.Hosts;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Replicas;
 using OrleansKv.Replication.Support;
-using OrleansKv.Storage;
 
 namespace OrleansKv.Replication.Restores;
 

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Keys;
 using OrleansKv.Replication.Peers;

@@ -1,6 +1,5 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Hosts;
-using OrleansKv.Replication.Replicas;
 using OrleansKv.Replication.Support;
 
 namespace OrleansKv.Replication.Watching;

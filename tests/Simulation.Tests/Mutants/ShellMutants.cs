@@ -1,5 +1,4 @@
 using OrleansKv.Replication.Cluster;
-using OrleansKv.Replication.Replicas;
 
 namespace OrleansKv.Simulation.Mutants;
 

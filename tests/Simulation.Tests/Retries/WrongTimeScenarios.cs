@@ -1,5 +1,4 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Clocks;
 using OrleansKv.Simulation.Shells;
 using static OrleansKv.Simulation.Retries.RetriedCall;
 using static OrleansKv.Simulation.Shells.TransactionScript;
@@ -108,8 +107,12 @@ internal static class WrongTimeScenarios
     private static void IdsAndClearsFollowTheirNotes(TransactionScript s)
     {
         var change = Change.Increment(s.World.NewId(), 1).RetriedAfter(100);
-        var transaction = new Change(s.World.NewId(), null, default) { RepeatAge = TimeSpan.FromMilliseconds(
-            100), Fingerprint = 1 };
+        var transaction = new Change(s.World.NewId(), null, default)
+        {
+            RepeatAge = TimeSpan.FromMilliseconds(
+            100),
+            Fingerprint = 1
+        };
         s.Note(change, transaction);
         var date = s.ReadLog().LatestDate;
         s.StepTo(-Hour);

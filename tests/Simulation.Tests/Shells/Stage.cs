@@ -1,6 +1,5 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication;
-using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Peers;
 
 namespace OrleansKv.Simulation.Shells;

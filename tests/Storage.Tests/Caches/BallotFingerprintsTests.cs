@@ -1,5 +1,4 @@
 using OrleansKv.Consensus;
-using OrleansKv.Storage;
 
 namespace OrleansKv.Storage.Tests;
 
@@ -8,7 +7,7 @@ public sealed class BallotFingerprintsTests
     private static readonly Key K = Key.From("k");
     private static readonly Ballot Accepted = new(7, Samples.B, 3, 2);
 
-    public static TheoryData Others => new TheoryData<Ballot, long>
+    public static IEnumerable<object?[]> Others => new TheoryData<Ballot, long>
     {
         { Accepted with { Counter = 8 }, 1 },
         { Accepted with { Node = Samples.A }, 1 },

@@ -1,6 +1,5 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Replicas;
-using OrleansKv.Storage;
 
 namespace OrleansKv.Storage.Tests;
 
@@ -17,7 +16,7 @@ public sealed class OverwriteTests : IDisposable
     public OverwriteTests() =>
         _store = RocksStore.Open(_folder.Path, Samples.A, Samples.Tiny with { CacheBytes = 1 });
 
-    public static TheoryData Rows => new TheoryData<Register, bool>
+    public static IEnumerable<object?[]> Rows => new TheoryData<Register, bool>
     {
         { Samples.Accepted(5, "v"), true },
         { Samples.Accepted(4, "another ballot"), false },

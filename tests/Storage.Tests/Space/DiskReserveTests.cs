@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Time.Testing;
-using OrleansKv.Storage;
 
 namespace OrleansKv.Storage.Tests;
 

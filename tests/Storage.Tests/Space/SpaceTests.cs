@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Time.Testing;
 using OrleansKv.Consensus;
-using OrleansKv.Storage;
 
 namespace OrleansKv.Storage.Tests;
 

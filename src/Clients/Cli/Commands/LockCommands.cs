@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
-using OrleansKv.Cli.Http;
 using OrleansKv.Cli.Clusters;
+using OrleansKv.Cli.Http;
 using OrleansKv.Cli.Locks;
 using OrleansKv.Cli.Store;
 

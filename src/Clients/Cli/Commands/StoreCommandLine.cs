@@ -1,5 +1,4 @@
 using System.CommandLine;
-using OrleansKv.Cli.Editing;
 using OrleansKv.Cli.Store;
 
 namespace OrleansKv.Cli.Commands;

@@ -1,4 +1,3 @@
-using OrleansKv.Cli.Http;
 using OrleansKv.Client.Retrying;
 
 namespace OrleansKv.Cli.Store;

@@ -3,7 +3,6 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using OrleansKv.Client;
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Integrity;
 using OrleansKv.Replication.Peers;
 using OrleansKv.TestingHost.Faults;
 

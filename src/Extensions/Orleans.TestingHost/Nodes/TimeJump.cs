@@ -1,4 +1,3 @@
-using OrleansKv.Replication.Integrity;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Storage;
 using OrleansKv.TestingHost.Faults;

@@ -1,5 +1,4 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Cluster;
 
 namespace OrleansKv.Replication.Peers;
 

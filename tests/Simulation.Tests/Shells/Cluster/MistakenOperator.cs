@@ -1,6 +1,5 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Peers;
-using OrleansKv.Replication.Quorums;
 using OrleansKv.Storage;
 
 namespace OrleansKv.Simulation.Shells;

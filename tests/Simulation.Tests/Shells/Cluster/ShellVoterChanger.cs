@@ -1,5 +1,4 @@
 using OrleansKv.Consensus;
-using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Reconfiguring;
 

@@ -1,5 +1,3 @@
-using OrleansKv.Replication;
-
 namespace OrleansKv.Simulation.Shells;
 
 /// <summary>The requests of clients; their answers are recorded in the history.</summary>

@@ -1,5 +1,4 @@
 using OrleansKv.Replication;
-using OrleansKv.TestKit.Histories;
 using static OrleansKv.Simulation.Shells.TransactionHistory;
 
 namespace OrleansKv.Simulation.Shells;
@@ -50,8 +49,12 @@ internal sealed class TransactionClient(ShellWorld world, int number)
     private void Try(Shape shape, List<Transcribed> sent, long since, OperationId? id = null)
     {
         if (id is null) (id, since) = (world.NewId(), world.Now);
-        var identity = new Change(id.Value, null, default) { Fingerprint = 7, RepeatAge = TimeSpan.FromMilliseconds(
-            world.Now - since) };
+        var identity = new Change(id.Value, null, default)
+        {
+            Fingerprint = 7,
+            RepeatAge = TimeSpan.FromMilliseconds(
+            world.Now - since)
+        };
         Transact(shape, sent, identity, result =>
         {
             if (result is Outcome.Unknown { IsForgotten: false } && sent.Count < 3

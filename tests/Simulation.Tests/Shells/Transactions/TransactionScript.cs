@@ -2,7 +2,6 @@ using OrleansKv.Consensus;
 using OrleansKv.Consensus.Codec;
 using OrleansKv.Consensus.Slots;
 using OrleansKv.Replication;
-using OrleansKv.Replication.Clocks;
 using OrleansKv.Replication.Proposing;
 
 namespace OrleansKv.Simulation.Shells;
