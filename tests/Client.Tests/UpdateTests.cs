@@ -45,7 +45,7 @@ public sealed class UpdateTests
     [Fact]
     public async Task An_unknown_update_does_not_pass_on_the_advice_to_retry()
     {
-        var problem = $$"""{"type":"urn:orleanskv:outcome-unknown","detail":"Slow.{{OutcomeTable.RetryAdvice}}"}""";
+        var problem = $$"""{"type":"urn:orleanskv:outcome-unknown","detail":"Slow.{{ResultTable.RetryAdvice}}"}""";
         var net = new Scripted().Then(404).ThenBody(504, problem);
         using var client = net.Client(retry => retry.LostAnswerRetries = 0);
         var e = await Assert.ThrowsAsync<OutcomeUnknownException>(() => client.UpdateAsync<int>("k", n => n + 1));

@@ -184,7 +184,7 @@ internal static class Problems
     public static Problem Internal(string trace) => new(
         StatusCodes.Status500InternalServerError, "internal", "The node failed to carry out the request",
         $"An internal error; the cause is in the log of the node, under '{trace}'. A change may have taken effect."
-        + OutcomeTable.RetryAdvice);
+        + ResultTable.RetryAdvice);
 
     private const string Bearer = "Bearer realm=\"OrleansKv\"";
 

@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Http;
 namespace OrleansKv.Api.Http;
 
 /// <summary>
-/// Maps the store's results to HTTP responses. Those for changes are derived from <see cref="OutcomeTable"/>.
+/// Maps the store's results to HTTP responses. Those for changes are derived from <see cref="ResultTable"/>.
 /// </summary>
 internal static class ResultMap
 {
@@ -14,7 +14,7 @@ internal static class ResultMap
     public static Problem? ProblemOf(WriteResult result)
     {
         if (result is WriteResult.Committed) return null;
-        var failure = OutcomeTable.Describe(result);
+        var failure = ResultTable.Describe(result);
         var outcome = failure.Outcome;
         return new(outcome.Status, outcome.Type, outcome.Title, outcome.Detail(failure))
         {

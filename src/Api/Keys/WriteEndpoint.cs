@@ -59,7 +59,7 @@ internal sealed class WriteEndpoint(StoreEngine engine)
         if (await RequestBody.UnwantedAsync(context, Whole) is { } unwanted) return unwanted;
         var cleared = await engine.ClearAsync(request.Caller, floor.Value, request.Aborted);
         if (cleared.Value is Outcome.Unknown { IsForgotten: false } unknown)
-            return ResultMap.ProblemOf(unknown)! with { Detail = unknown.Reason + OutcomeTable.ClearAdvice };
+            return ResultMap.ProblemOf(unknown)! with { Detail = unknown.Reason + ResultTable.ClearAdvice };
         return ResultMap.Answer(context, cleared, StatusCodes.Status204NoContent);
     }
 

@@ -87,7 +87,7 @@ public static class TransactionCalls
         var read = await client.TryTransactAsync(snapshot, cancellationToken).ConfigureAwait(false);
         return read.Outcome is WriteResult.Committed
             ? EntriesOf(gets, read)
-            : throw new StoreUnavailableException(OutcomeTable.Describe(read.Outcome).Reason);
+            : throw new StoreUnavailableException(ResultTable.Describe(read.Outcome).Reason);
     }
 
     /// <summary>

@@ -94,7 +94,7 @@ public static class UpdateCalls
     internal static WriteResult WithAdvice(WriteResult result)
     {
         if (result is not WriteResult.Unknown unknown) return result;
-        var reason = unknown.Reason.Replace(OutcomeTable.RetryAdvice.TrimEnd('.'), "", StringComparison.Ordinal);
+        var reason = unknown.Reason.Replace(ResultTable.RetryAdvice.TrimEnd('.'), "", StringComparison.Ordinal);
         const string Advice = "Repeat the update only if its function recognizes its own earlier change.";
         return unknown with { Reason = $"{reason.TrimEnd('.')}. {Advice}" };
     }

@@ -79,7 +79,7 @@ public sealed class KeyWrite
                 Value = Bytes.Of(m.Value),
                 ContentType = m.Value?.ContentType,
             };
-        var (outcome, revision, reason) = OutcomeTable.Describe(result);
+        var (outcome, revision, reason) = ResultTable.Describe(result);
         return new()
         {
             Kind = (WriteKind)outcome.Grain,
@@ -92,7 +92,7 @@ public sealed class KeyWrite
     /// <summary>Converts this message to a <see cref="WriteResult"/>.</summary>
     public WriteResult ToResult() => Kind == WriteKind.Committed
         ? new WriteResult.Committed(Revision, Created, Number) { Value = Bytes.ToValue(Value, ContentType) }
-        : OutcomeTable.FromGrain((int)Kind, IsForgotten).ToResult(Revision, Reason);
+        : ResultTable.FromGrain((int)Kind, IsForgotten).ToResult(Revision, Reason);
 
     /// <summary>Throws unless the change was committed.</summary>
     /// <param name="key">The key to name in the exception's message.</param>

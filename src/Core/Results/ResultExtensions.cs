@@ -11,7 +11,7 @@ public static class ResultExtensions
     {
         ArgumentNullException.ThrowIfNull(result);
         if (result is WriteResult.Committed committed) return committed;
-        var failure = OutcomeTable.Describe(result);
+        var failure = ResultTable.Describe(result);
         throw failure.Outcome.Exception(failure, key);
     }
 

@@ -50,7 +50,7 @@ internal static class Transactions
         if (ended.Value is Outcome.Committed) return read;
         return ended.Value is Outcome.TooLong(var reason)
             ? new Refusal.Invalid(reason)
-            : new Refusal.Unavailable(OutcomeTable.Describe(ended.Value.ToResult()).Reason);
+            : new Refusal.Unavailable(ResultTable.Describe(ended.Value.ToResult()).Reason);
     }
 
     /// <summary>Validates a request. Both branches are checked, whichever would run.</summary>

@@ -58,7 +58,7 @@ internal sealed class OperationMetrics
     {
         Outcome.Committed => "committed",
         null => Canceled,
-        _ => OutcomeTable.Describe(result.ToResult()).Outcome.Metric,
+        _ => ResultTable.Describe(result.ToResult()).Outcome.Metric,
     };
 
     private static string NameOf(ReadResult? result) => result switch

@@ -110,7 +110,7 @@ internal sealed class StoreClient : IDisposable
     /// <summary>The message for an unknown outcome. It replaces the node's advice, which is meant for HTTP.</summary>
     private static string UnknownOutcome(KvRequest request, string reason)
     {
-        var cause = reason.Replace(OutcomeTable.RetryAdvice.TrimEnd('.'), "", StringComparison.Ordinal).TrimEnd('.');
+        var cause = reason.Replace(ResultTable.RetryAdvice.TrimEnd('.'), "", StringComparison.Ordinal).TrimEnd('.');
         var message = $"Outcome unknown: the change may have taken effect, or may still take effect ({cause}).";
         var changesKeys = !request.IsAboutCluster && (request.IdempotencyKey is not null || request.Operations > 0);
         return changesKeys ? $"{message} {SettleAdvice}" : message;
@@ -149,7 +149,7 @@ internal sealed class StoreClient : IDisposable
         };
 
     /// <param name="type">The type of the problem, without the prefix that all have.</param>
-    public static int ExitCodeOf(int status, string? type) => OutcomeTable.FromHttp(status, type)?.Status switch
+    public static int ExitCodeOf(int status, string? type) => ResultTable.FromHttp(status, type)?.Status switch
     {
         412 => ExitCode.ConditionFailed,
         503 or 507 => ExitCode.Unavailable,

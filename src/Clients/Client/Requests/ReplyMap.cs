@@ -30,7 +30,7 @@ internal static class ReplyMap
     /// <returns>Null if the request was rejected.</returns>
     public static WriteResult? Failure(int status, string? type, long? revision, string reason) =>
         status == 404 && type != "reserved" ? new WriteResult.ConditionFailed(null)
-        : OutcomeTable.FromHttp(status, type) is { } outcome ? outcome.ToResult(revision, reason)
+        : ResultTable.FromHttp(status, type) is { } outcome ? outcome.ToResult(revision, reason)
         : status >= 500 ? new WriteResult.Unknown(reason) // an internal error: it is unknown how far the change got
         : null;
 

@@ -21,7 +21,7 @@ internal static class AbsentWatches
         var before = await VersionsAsync(engine, caller, watchers.SelectMany(watcher => watcher.Absent));
         var cleared = await engine.ClearAsync(caller, 0, CancellationToken.None);
         if (cleared.Value is Outcome.Unknown(var reason))
-            throw CommandException.Unknown(reason + OutcomeTable.ClearAdvice);
+            throw CommandException.Unknown(reason + ResultTable.ClearAdvice);
         CommandException.Checked(cleared);
         foreach (var watcher in watchers)
         {
