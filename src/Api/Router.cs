@@ -61,7 +61,7 @@ internal sealed class Router(Routes routes, AllowedHosts hosts, Gate gate, Store
         if (!route.IsMonitoring && context.Request.Headers.TryGetValue(DataIdHeader.Name, out var expected)
             && await CheckDataIdAsync(context, expected.ToString(), application) is { } different)
             return different;
-        var grant = await gate.AdmitAsync(context, route, path, query, application);
+        var grant = await gate.AuthorizeAsync(context, route, path, query, application);
         if (grant.Problem is { } refusal) return refusal;
         var client = new ClientId(context.Connection.RemoteIpAddress, grant.Value!.Holder);
         var key = KeyOf(route, path, query);

@@ -81,7 +81,8 @@ internal sealed class NodeStore : INodeStore
     /// <summary>
     /// Applies one change of a key. <see cref="ChangeDispatcher"/> sends the change to the key's owner, where
     /// <see cref="KeyOperations"/> passes it to the key's proposer. <c>Batch.Decide</c> in Consensus then decides the
-    /// result: it recognizes retries, checks the condition and computes the new entry.
+    /// result: it recognizes retries, checks the condition and computes the new entry. A change that keeps a receipt
+    /// runs as a transaction instead, in <see cref="Receipts"/>.
     /// </summary>
     public async ValueTask<Outcome> ChangeAsync(
         Key key, Change change, Arrival arrival, CancellationToken cancellationToken)
@@ -98,9 +99,13 @@ internal sealed class NodeStore : INodeStore
             // A retry says how long ago its first attempt was sent. Turn that age into a time (FirstSentAfter), with
             // which Batch.Decide can tell whether the key would still remember that attempt (rule R60).
             change = await _retryDates.DateAsync(change, arrival, end);
+
+            // A client that may repeat its request without an age needs a record that outlasts the key's ids (R180).
             if (change.KeepsReceipt)
                 return result = await _parts.Receipts.ChangeAsync(key, change, end).WaitAsync(cancellationToken);
             result = await _parts.Dispatcher.RunAsync(key, change, end).WaitAsync(cancellationToken);
+
+            // The key no longer knows, but an earlier attempt may have kept a receipt (rule R181).
             if (result is Outcome.Unknown { IsForgotten: true })
                 result = await _parts.Receipts.FindChangeAsync(key, change, end).WaitAsync(cancellationToken) ?? result;
             return result;

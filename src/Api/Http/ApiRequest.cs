@@ -11,14 +11,14 @@ internal sealed record ApiRequest(HttpContext Context, Route Route, string Path,
     public IHeaderDictionary Headers => Context.Request.Headers;
 
     /// <summary>Whether the client says that it has sent this change before.</summary>
-    public bool IsRetry =>
+    public bool StatesAge =>
         Context.Request.Method is not ("GET" or "HEAD") && Headers.ContainsKey(IdempotencyHeaders.AgeHeader);
 
     /// <summary>
     /// The caller whose limits apply while a change is parsed. For a retry, the engine applies this node's limits
     /// later, once it has looked for an earlier attempt (rule R109).
     /// </summary>
-    public Caller CallerForParsing => IsRetry ? Caller.WithoutNodeLimits() : Caller;
+    public Caller CallerForParsing => StatesAge ? Caller.WithoutNodeLimits() : Caller;
 
     public CancellationToken Aborted => Context.RequestAborted;
 }

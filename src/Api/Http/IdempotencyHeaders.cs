@@ -28,8 +28,8 @@ internal static class IdempotencyHeaders
     }
 
     /// <summary>
-    /// Parses Idempotency-Receipt. A client that sends the age with every retry may decline the receipt, which costs a
-    /// transaction (rule R180).
+    /// Parses Idempotency-Receipt. A receipt costs a transaction (rule R180), so a client that sends the age with every
+    /// retry may decline it.
     /// </summary>
     public static Parsed<bool> KeepsReceipt(IHeaderDictionary headers) => headers[ReceiptHeader] switch
     {

@@ -16,7 +16,7 @@ internal sealed class Gate(StoreEngine engine)
     /// <param name="application">
     /// The application that the URL names before <paramref name="path"/>; null if none.
     /// </param>
-    public async ValueTask<Parsed<Grant>> AdmitAsync(
+    public async ValueTask<Parsed<Grant>> AuthorizeAsync(
         HttpContext context, Route route, string path, QueryText query, string? application)
     {
         if (route.Role == Role.None) return Public;

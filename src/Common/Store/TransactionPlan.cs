@@ -21,8 +21,8 @@ internal sealed record TransactionPlan(
         };
 
     /// <summary>
-    /// A placeholder change that carries only the transaction's id and, for a client's request, its fingerprint and the
-    /// time since the first attempt.
+    /// The change that carries the transaction's id and, for a client's request, its fingerprint and age. It is a
+    /// placeholder, unless the plan <see cref="IsOneChange"/>.
     /// </summary>
     public Change Identity { get; init; } = new(default, null, default);
 

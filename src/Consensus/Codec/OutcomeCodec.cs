@@ -5,7 +5,7 @@ namespace OrleansKv.Consensus.Codec;
 /// <summary>Encodes and decodes the outcomes that peers send, and that receipts store.</summary>
 internal static class OutcomeCodec
 {
-    /// <summary>The first byte of an encoded outcome or read result.</summary>
+    /// <summary>The first byte of an encoded outcome.</summary>
     private enum Kind : byte
     {
         Committed = 1,
@@ -13,9 +13,6 @@ internal static class OutcomeCodec
         IdempotencyMismatch = 3,
         NotApplied = 4,
         Unknown = 5,
-        Found = 6,
-        Absent = 7,
-        Unavailable = 8,
         NotANumber = 9,
         Overflow = 10,
         CommittedWithNumber = 11,
@@ -97,40 +94,6 @@ internal static class OutcomeCodec
 
     public static IdHorizon ReadHorizon(ref ByteReader from) => new(from.Number(), new(from.Number()));
 
-    public static void Write(ByteWriter to, ReadResult result)
-    {
-        switch (result)
-        {
-            case ReadResult.Found m:
-                to.Byte((byte)Kind.Found);
-                to.Number(m.Revision);
-                to.Number(m.ExpiresAt?.ToUnixTimeMilliseconds() ?? 0);
-                to.Value(m.Value);
-                break;
-            case ReadResult.Absent:
-                to.Byte((byte)Kind.Absent);
-                break;
-            case ReadResult.Unavailable m:
-                to.Byte((byte)Kind.Unavailable);
-                to.Reason(m.Reason);
-                break;
-            default:
-                throw new InvalidOperationException($"{result.GetType().Name} has no format.");
-        }
-    }
-
-    public static ReadResult ReadRead(ref ByteReader from)
-    {
-        var kind = (Kind)from.Byte();
-        return kind switch
-        {
-            Kind.Found => ReadFound(ref from),
-            Kind.Absent => new ReadResult.Absent(),
-            Kind.Unavailable => new ReadResult.Unavailable(from.Reason()),
-            _ => throw new CodecException($"Read result kind {(byte)kind} is unknown."),
-        };
-    }
-
     private static void WriteCommitted(ByteWriter to, Outcome.Committed committed)
     {
         to.Byte((byte)(committed.Value is not null ? Kind.CommittedWithValue
@@ -145,16 +108,6 @@ internal static class OutcomeCodec
     private static Cause ReadCause(ref ByteReader from) => (Cause)from.Byte() is var cause && Enum.IsDefined(cause)
         ? cause
         : throw new CodecException($"Cause {(byte)cause} is unknown.");
-
-    private static ReadResult.Found ReadFound(ref ByteReader from)
-    {
-        var revision = from.Number();
-        var expires = NullIfZero(from.Number());
-        if (expires > DateTimeOffset.MaxValue.ToUnixTimeMilliseconds())
-            throw new CodecException("An expiry is out of range.");
-        var value = from.Value();
-        return new(value, revision, expires is { } e ? DateTimeOffset.FromUnixTimeMilliseconds(e) : null);
-    }
 
     private static long? NullIfZero(long number) => number == 0 ? null : number;
 }

@@ -27,7 +27,7 @@ internal sealed class ActiveKey
         _replicas = replicas;
         _newProposer = newProposer;
         _cache = cache;
-        Proposer = newProposer(key);
+        KeyProposer = newProposer(key);
     }
 
     public Key Key { get; }
@@ -36,7 +36,7 @@ internal sealed class ActiveKey
     public IKeyActivation? Grain { get; internal set; }
 
     /// <summary>The key's proposer. It is replaced only while the key has no <see cref="Users"/>.</summary>
-    internal KeyProposer Proposer { get; private set; }
+    internal KeyProposer KeyProposer { get; private set; }
 
     /// <summary>
     /// The number of operations that are using the proposer. Changed under the lock of the cache, as are the next two.
@@ -51,7 +51,7 @@ internal sealed class ActiveKey
     /// <summary>
     /// The size of the entry in memory. The proposer and the last read usually share it, so it counts once.
     /// </summary>
-    internal int HeldBytes => Math.Max(Proposer.HeldBytes, _held.Entry?.Bytes ?? 0);
+    internal int HeldBytes => Math.Max(KeyProposer.HeldBytes, _held.Entry?.Bytes ?? 0);
 
     /// <summary>
     /// Passes an operation from the grain to the proposer, unless the node has stopped waiting for the grain and
@@ -63,7 +63,7 @@ internal sealed class ActiveKey
         proposal.EnterGrain(_replicas.Self);
         try
         {
-            Proposer.Submit(proposal);
+            KeyProposer.Submit(proposal);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
@@ -97,14 +97,14 @@ internal sealed class ActiveKey
     internal void Renew()
     {
         ForgetRead();
-        Proposer.Dispose();
-        Proposer = _newProposer(Key);
+        KeyProposer.Dispose();
+        KeyProposer = _newProposer(Key);
     }
 
     internal void End()
     {
         _hasEnded = true;
-        Proposer.Dispose();
+        KeyProposer.Dispose();
     }
 
     /// <summary>
@@ -132,7 +132,7 @@ internal sealed class ActiveKey
         {
             if (reply is Reply.ReadAnswer seen) reply = WithValue(seen);
             if (_chosen is not null || reply is not Reply.ReadAnswer) End(reply);
-            else if (read.NeedsTerm(_held)) activeKey.Proposer.AwaitChosen(this);
+            else if (read.NeedsTerm(_held)) activeKey.KeyProposer.AwaitChosen(this);
             else End(reply);
         }
 

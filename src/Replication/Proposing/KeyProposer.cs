@@ -17,7 +17,7 @@ internal sealed class KeyProposer : IProposer, IDisposable
     private readonly Proposer _proposer;
     private readonly ReplicaSet _replicas;
     private readonly OperationClock _clock;
-    private readonly ProposalGate _admission;
+    private readonly ProposalGate _proposalGate;
     private readonly LockResolver _locks;
     private readonly RoundCounts _rounds;
     private readonly Action<string, Exception> _report;
@@ -37,14 +37,14 @@ internal sealed class KeyProposer : IProposer, IDisposable
     /// <param name="report">Reports an exception after which the proposer continues.</param>
     internal KeyProposer(
         Key key, Proposer proposer, InitialTerm? initialTerm, ReplicaSet replicas, OperationClock clock,
-        ProposalGate admission, LockResolver locks, RoundCounts rounds, Action<string, Exception> report)
+        ProposalGate proposalGate, LockResolver locks, RoundCounts rounds, Action<string, Exception> report)
     {
         _key = key;
         _proposer = proposer;
         _initialTerm = initialTerm;
         _replicas = replicas;
         _clock = clock;
-        _admission = admission;
+        _proposalGate = proposalGate;
         _locks = locks;
         _rounds = rounds;
         _report = report;
@@ -63,7 +63,7 @@ internal sealed class KeyProposer : IProposer, IDisposable
     /// </summary>
     internal Task<Proposed> Submit(ProposerCall call)
     {
-        if (_admission.RefusalOf(_key, call) is { } refusal) call.Complete(refusal);
+        if (_proposalGate.RefusalOf(_key, call) is { } refusal) call.Complete(refusal);
         else if (_replicas.ReachesMajority) Enqueue(call);
         else _ = EnqueueOnceReachedAsync(call);
         return call.Task;
@@ -115,7 +115,7 @@ internal sealed class KeyProposer : IProposer, IDisposable
         try
         {
             if (await _replicas.AwaitMajorityAsync(new(call.Deadline)).OffScheduler()) Enqueue(call);
-            else call.Complete(_admission.NoMajority);
+            else call.Complete(_proposalGate.NoMajority);
         }
         catch (Exception e)
         {
@@ -125,7 +125,7 @@ internal sealed class KeyProposer : IProposer, IDisposable
 
     private void Enqueue(ProposerCall call)
     {
-        if (!_admission.TryEnter(call))
+        if (!_proposalGate.TryEnter(call))
         {
             call.Complete(ProposalGate.Full);
             return;
@@ -158,7 +158,7 @@ internal sealed class KeyProposer : IProposer, IDisposable
 
     private void Complete(ProposerCall call, Outcome result, Entry? chosen)
     {
-        _admission.Leave(call);
+        _proposalGate.Leave(call);
         call.Complete(result, chosen);
     }
 
@@ -294,7 +294,7 @@ internal sealed class KeyProposer : IProposer, IDisposable
         lock (_gate)
         {
             _timerAt = long.MaxValue;
-            if (_admission.IsOutside) _proposer.Abandon(); // not a member: clients should switch nodes now
+            if (_proposalGate.IsOutside) _proposer.Abandon(); // not a member: clients should switch nodes now
             _proposer.Tick(_clock.Now);
             if (!QueueEffects()) return;
         }

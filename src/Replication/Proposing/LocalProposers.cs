@@ -81,7 +81,7 @@ internal sealed class LocalProposers(OperationClock clock, ProposerCache cache) 
         {
             if (!isOneOff) activeKey.MarkUsed();
             if (grains is not null && (activates || activeKey.Grain is not null)) Send(grains, activeKey, call);
-            else _ = activeKey.Proposer.Submit(call);
+            else _ = activeKey.KeyProposer.Submit(call);
             return await call.Task.OffScheduler();
         }
         finally
@@ -106,7 +106,7 @@ internal sealed class LocalProposers(OperationClock clock, ProposerCache cache) 
     {
         while (NextOverdue() is var (call, activeKey))
             if (call.TryBegin())
-                activeKey.Proposer.Submit(call);
+                activeKey.KeyProposer.Submit(call);
     }
 
     private (ProposerCall, ActiveKey)? NextOverdue()

@@ -11,7 +11,7 @@ namespace OrleansKv.Replication.Retries;
 /// operation ids, so such a request also writes a key of its own, in the same transaction. That key's tombstone holds
 /// the answer until it is erased, and every attempt locks it.
 /// </summary>
-/// <param name="transact">Runs a transaction.</param>
+/// <param name="transact">Runs a transaction: <c>Coordinator.RunAsync</c>.</param>
 /// <param name="dispatch">Applies a change of one key, without a transaction.</param>
 /// <param name="read">Reads the chosen entry of a key through its owner.</param>
 internal sealed class Receipts(
@@ -59,9 +59,13 @@ internal sealed class Receipts(
         };
         return await TransactAsync(plan, deadline) switch
         {
-            // The key itself had the result of an earlier attempt.
+            // EarlierCommits found the result of an earlier attempt in the key itself.
             Outcome.Committed { Revision: > 0 } earlier => earlier,
+
+            // The receipt holds the encoded result, whether this attempt or an earlier one wrote it.
             Outcome.Committed { Value: { } answer } => Decode(answer),
+
+            // No answer came back with the commit, so this attempt's own decision stands.
             Outcome.Committed { Cause: not Cause.AnswerLost } => decided!,
             Outcome.InsufficientStorage when change.IsDelete =>
                 await DeleteOnFullDisksAsync(key, change, deadline),

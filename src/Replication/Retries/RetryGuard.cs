@@ -12,7 +12,8 @@ namespace OrleansKv.Replication.Retries;
 /// </summary>
 /// <remarks>
 /// A key's entry has the ids of its last changes, so <c>Batch.Decide</c> recognizes most retries alone. This class
-/// covers the rest: a first attempt that arrives after its retry, and an id that the entry has dropped.
+/// covers the rest: a first attempt that arrives after its retry, and an id that the entry has dropped. A request
+/// that may be repeated without an age goes through <see cref="Receipts"/> as well.
 /// </remarks>
 /// <param name="proposer">Reads a key on which the replicas disagree.</param>
 internal sealed class RetryGuard(
@@ -54,7 +55,7 @@ internal sealed class RetryGuard(
 
     /// <summary>
     /// Checks a change before it is proposed. Even a first attempt consults the retry log, because its retry may have
-    /// overtaken it (rule R105).
+    /// overtaken it (rule R105). A retry that the log still lacks is recorded there first.
     /// </summary>
     public ValueTask<Verdict> CheckAsync(Key key, ChangeAttempt attempt, Deadline deadline) =>
         UsesLog(key, attempt.Change) ? LookUpAsync(key, attempt, [], deadline) : new(Propose(attempt));

@@ -167,5 +167,5 @@ internal sealed class ApiCluster : IAsyncDisposable, IClusterControl
     private OperationId NextId() => new(1UL << 63, Interlocked.Increment(ref _lastId));
 
     private async Task CommitAsync(string key, Change change) =>
-        Assert.IsType<WriteResult.Committed>(await Store.ChangeAsync(Key.From(key), change, default));
+        Assert.IsType<Outcome.Committed>(await Store.ChangeAsync(Key.From(key), change, default));
 }

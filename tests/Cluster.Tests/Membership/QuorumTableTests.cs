@@ -25,7 +25,7 @@ public sealed class QuorumTableTests(NodesWithoutSilos replicas)
         var before = await At(0).ReadAllAsync();
         foreach (var node in replicas.Nodes)
         {
-            Assert.IsType<WriteResult.Committed>(await node.Store.ClearAsync(0, CancellationToken.None));
+            Assert.IsType<Outcome.Committed>(await node.Store.ClearAsync(0, CancellationToken.None));
             await node.StopReplicaAsync();
             var other = replicas.Nodes.First(n => n != node);
             await AssertSameAsync(new QuorumMembershipTable(other.Host.SystemKeys, _cluster));

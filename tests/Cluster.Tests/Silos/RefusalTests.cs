@@ -58,7 +58,7 @@ public sealed class RefusalTests(SiloCluster cluster) : SiloTest(cluster)
             var key = Enumerable.Range(0, 1000).Select(i => Key.From($"{i}"))
                 .First(plain => Cluster.Owner($"_/apps/shop/{plain}") == owner);
             var change = Change.Set(node.Ids.Next(), Value.FromText("v"));
-            Assert.IsType<WriteResult.Committed>(
+            Assert.IsType<Outcome.Committed>(
                 await node.Store.ChangeAsync(Applications.Stored("shop", key), change, default));
             var grain = Cluster.Client.GetGrain<IKeyGrain>($"_/apps/shop/{key}");
             await Assert.ThrowsAsync<ArgumentException>(() => grain.GetAsync());

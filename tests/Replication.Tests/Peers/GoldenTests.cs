@@ -35,7 +35,7 @@ public sealed class GoldenTests
     private static readonly Guid Other = new(Convert.FromHexString(OtherHex));
     private static readonly PeerStatus Status = new(true, 300, 2, 128, Time, 3, false, true);
 
-    public static IEnumerable<object?[]> Requests() => new TheoryData<PeerRequest, string>
+    public static IEnumerable<object[]> Requests() => new TheoryData<PeerRequest, string>
     {
         { new PeerRequest.Protocol(new Request.AskEpoch()), "01" + "05" },
         { PeerRequest.Ping.Instance, "02" },
@@ -123,7 +123,7 @@ public sealed class GoldenTests
         },
     };
 
-    public static IEnumerable<object?[]> Replies() => new TheoryData<PeerReply, string>
+    public static IEnumerable<object[]> Replies() => new TheoryData<PeerReply, string>
     {
         { new PeerReply.Protocol(Reply.Acceptance.Instance), "01" + "02" },
         { new PeerReply.Pong(Status), "02" + StatusHex },
@@ -206,7 +206,7 @@ public sealed class GoldenTests
     };
 
     /// <summary>How forwarded operations end.</summary>
-    public static IEnumerable<object?[]> Outcomes() => new TheoryData<PeerReply, string>
+    public static IEnumerable<object[]> Outcomes() => new TheoryData<PeerReply, string>
     {
         { new PeerReply.Written(new Outcome.Committed(300, true)), "06" + "01" + "AC02" + "01" },
         { new PeerReply.Written(new Outcome.ConditionFailed(300)), "06" + "02" + "AC02" },
@@ -233,7 +233,7 @@ public sealed class GoldenTests
     };
 
     /// <summary>Without the checksum at the end.</summary>
-    public static IEnumerable<object?[]> Hellos() => new TheoryData<Hello, string>
+    public static IEnumerable<object[]> Hellos() => new TheoryData<Hello, string>
     {
         {
             new(B, Disk, "A,B", false, null) { Starts = StartHistory.First(Other) },

@@ -37,7 +37,7 @@ internal static class PeerReplyCodec
                 break;
             case PeerReply.ReadDone m:
                 to.Byte((byte)Kind.ForwardedRead);
-                OutcomeCodec.Write(to, m.Result);
+                ReadResultCodec.Write(to, m.Result);
                 break;
             case PeerReply.Stepped m:
                 to.Byte((byte)Kind.Step);
@@ -175,7 +175,7 @@ internal static class PeerReplyCodec
             Kind.Digest => ComparisonCodec.ReadDigest(ref from),
             Kind.Copies => ComparisonCodec.ReadCopies(ref from),
             Kind.ForwardedChange => new PeerReply.Written(OutcomeCodec.ReadWrite(ref from)),
-            Kind.ForwardedRead => new PeerReply.ReadDone(OutcomeCodec.ReadRead(ref from)),
+            Kind.ForwardedRead => new PeerReply.ReadDone(ReadResultCodec.Read(ref from)),
             Kind.Step => new PeerReply.Stepped(OutcomeCodec.ReadWrite(ref from), EntryCodec.ReadOptional(ref from)),
             Kind.Message => new PeerReply.Message(from.Bytes(Limits.FrameBytes).ToArray()),
             Kind.Recall => new PeerReply.Recalled(RecallCodec.ReadAnswer(ref from)),
