@@ -24,10 +24,10 @@ internal sealed class OptionRangeAttribute(double minimum, double maximum, strin
 
     /// <summary>The allowed range as text, for messages.</summary>
     internal string Allowed =>
-        $"{Text(minimum)} to {Text(maximum)} {unit}" + (Zero is null ? "" : $", or 0 for {Zero}");
+        $"{Text(Minimum)} to {Text(Maximum)} {unit}" + (Zero is null ? "" : $", or 0 for {Zero}");
 
     internal bool Allows(double number) =>
-        (number >= minimum && number <= maximum) || (number == 0 && Zero is not null);
+        (number >= Minimum && number <= Maximum) || (number == 0 && Zero is not null);
 
     /// <inheritdoc/>
     protected override ValidationResult? IsValid(object? value, ValidationContext validationContext)

@@ -25,7 +25,7 @@ public partial class Folders
 
     [Theory, Trait("Tier", "2")]
     [InlineData("Core", "Key.cs", "Limits.cs")] // only constants, which leave no trace in the assembly
-    [InlineData("Core", "IKeyValueStore.cs", "WriteResult.cs")] // a type argument in a signature
+    [InlineData("Core", "IWatchable.cs", "WatchEvent.cs")] // a type argument in a signature
     [InlineData("Cli", "Program.cs", "CommandTree.cs")] // a call in an async method
     public void A_reference_is_found_without_a_using(string project, string from, string to) => Assert.Contains(
         (from, to),

@@ -64,11 +64,6 @@ internal sealed class KeyOperations(
         return result;
     }
 
-    /// <summary>Reads the chosen entry, even if locked or expired. Writes nothing if the replicas agree.</summary>
-    /// <returns>Null if no majority answered in time.</returns>
-    internal async Task<ProvenEntry?> ChosenAsync(Key key, Deadline deadline) =>
-        await quorumReader.ReadAsync(key, deadline) ?? (await proposer.ProposeAsync(key, null, deadline)).Proven;
-
     /// <summary>
     /// Proposes a lock step, a trim or an expiry. If an expired value fails the command, deletes that value and
     /// proposes the command again (rule R89).
