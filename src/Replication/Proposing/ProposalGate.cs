@@ -18,7 +18,7 @@ internal sealed class ProposalGate(INodeState role, Refusals refusals, PauseDete
 
     public Outcome NoMajority => refusals.NoMajority;
 
-    /// <summary>The same gate for proposals to other replicas, whose disks then decide whether there is room.</summary>
+    /// <summary>A gate for proposals to other replicas, whose disks then decide whether there is room.</summary>
     public ProposalGate For(ReplicaSet replicas) => new(role, new(role, replicas), pauses, waiting);
 
     /// <summary>Why the call must not be proposed; null if it may be.</summary>

@@ -78,10 +78,10 @@ internal sealed class ReplicaSet(IReplicaLinks listed, ITermSource terms, INodeS
     /// </summary>
     internal ReplicaSet CountedBy(Quorum quorum) => new(listed, new FixedQuorum(terms, quorum), node, clock);
 
-    /// <summary>The same replicas, of which only the voters from before a change count (rules R72 and R74).</summary>
+    /// <summary>A copy of this set in which only the voters from before a change count (rules R72 and R74).</summary>
     internal ReplicaSet OldVotersOf(Quorum quorum) => CountedBy(quorum with { New = quorum.Old });
 
-    /// <summary>The same replicas, reached through wrapped links.</summary>
+    /// <summary>A copy of this set whose replicas are reached through wrapped links.</summary>
     internal ReplicaSet Through(Func<IReplicaLink, IReplicaLink> wrap) =>
         new(new FixedLinks([.. Links.Select(wrap)]), terms, node, clock);
 
