@@ -144,7 +144,7 @@ public sealed class ConsoleTests(CommandLine kv) : IClassFixture<CommandLine>
         foreach (var (text, encoding) in new[]
         {
             ("\uFEFF{\"a\": 1.0}", Encoding.UTF8), ("\uFEFF{\"a\": \"ü\"}", Encoding.Unicode),
-            ("[1, 2]", Encoding.BigEndianUnicode),
+            ("\uFEFF[1, 2]", Encoding.BigEndianUnicode),
             ("// why\r\n{\"url\": \"http://a/*b*/\", /* c */ \"n\": [9007199254740993,],}", Encoding.UTF8),
         })
         {
@@ -162,6 +162,7 @@ public sealed class ConsoleTests(CommandLine kv) : IClassFixture<CommandLine>
             ("{\"a\": x}", "found x at line 1, column 7"), ("// c\n[1\n 2]", "found 2 at line 3, column 2"),
             ("1,\"ttl\":5", "expected the end"), ("# c\na: 1", "YAML"), ("[\"\u00fc\"]", "not valid UTF-8"),
             (new string('[', 1001) + new string(']', 1001), "nested deeper"), ("", "it is empty"),
+            ("\0[\01\0]", "UTF-16 with no byte order mark"),
         })
         {
             await SubmitAsync(Encoding.Latin1.GetBytes(text), isConverted: false);

@@ -42,11 +42,13 @@ export function checkJson(data) {
   if (error) throw new Refusal(`The value is not JSON: ${error}.`);
 }
 
-/** UTF-16 is recognized by its byte order mark, or by the zero byte of a leading ASCII character. */
+/** A file is UTF-8, unless it begins with the byte order mark of UTF-16. */
 function decodeFile(data) {
   const [first, second] = data;
-  if (first === 0xff && second === 0xfe || first > 0 && second === 0) return decode(data, 'utf-16le', 'file');
-  if (first === 0xfe && second === 0xff || first === 0 && second > 0) return decode(data, 'utf-16be', 'file');
+  if (first === 0xff && second === 0xfe) return decode(data, 'utf-16le', 'file');
+  if (first === 0xfe && second === 0xff) return decode(data, 'utf-16be', 'file');
+  if (data.includes(0))
+    throw new Refusal('The file is not JSON: it has zero bytes, as in UTF-16 with no byte order mark. Use UTF-8.');
   return decode(data, 'utf-8', 'file');
 }
 
