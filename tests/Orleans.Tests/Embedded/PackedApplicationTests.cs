@@ -113,7 +113,8 @@ public sealed class PackedApplicationTests
                 await File.WriteAllTextAsync(
                     Path.Combine(Directory.CreateDirectory(folder[project]).FullName, Path.GetFileName(file)),
                     Regex.Replace(
-                        await File.ReadAllTextAsync(file), @"<ProjectReference Include=""[^""]*/([^/]+)\.csproj.*",
+                        await File.ReadAllTextAsync(file),
+                        @"<ProjectReference Include=""\.\./\.\./src/.*/([^/]+)\.csproj.*",
                         $"""<PackageReference Include="OrleansKv.$1" VersionOverride="{Version}" />"""));
         File.Copy(Path.Combine(Repository.Root, "Directory.Packages.props"), folder["Directory.Packages.props"]);
         await File.WriteAllTextAsync(folder["nuget.config"], Sources(folder["packed"]));

@@ -19,8 +19,9 @@ internal static class HistoryMutants
     private static readonly Edit ReadsItsOwnReplica = new(
         typeof(KeyHistories), "VisibleAsync", "var read = await ChosenAsync();",
         """
-        var request = new Request.Read(key, terms.Epoch, default);
-        var own = await replicas.Links[0].AskAsync(request, replicas);
+        var own = await replicas.Links[0].AskAsync(new Request.Read(key, 1, default), replicas);
+        if (own is Reply.StaleEpoch current)
+            own = await replicas.Links[0].AskAsync(new Request.Read(key, current.Epoch, default), replicas);
         var read = own is Reply.ReadAnswer answer ? new ProvenEntry(answer.Entry) : null;
         """);
 

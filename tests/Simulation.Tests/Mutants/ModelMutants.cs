@@ -72,8 +72,8 @@ internal static class ModelMutants
             "if (change.Condition.Kind == ConditionKind.Absent) return result; if (OverdueEntry(proposed)")),
         Seen("a touch never shortens a time to live", "leases", Rule(
             "new(entry.Value, change.Expiry,",
-            "new(entry.Value, !change.Expiry.IsNone && entry.ExpiresAt > change.ExpiresAt ? new(entry.ExpiresAt)"
-            + " : change.Expiry,")),
+            "new(entry.Value, !change.Expiry.IsNone && entry.ExpiresAt > change.Expiry.Milliseconds"
+            + " ? new(entry.ExpiresAt) : change.Expiry,")),
         Seen("a retry loses its time to live", "overdue", new Edit(
             typeof(KeyOperations), "ChangeAsync", "change.ExpiringFrom",
             "(change.IsRetry ? change with { TimeToLive = default } : change).ExpiringFrom")),

@@ -10,7 +10,7 @@ internal static class OperationMutants
     private static IEnumerable<Mutant> Edits =>
     [
         new("a touch drops the value", 100, new Edit(
-            typeof(ChangeRules), "Apply", "new(entry.Value, change.ExpiresAt,", "new(null, change.ExpiresAt,")),
+            typeof(ChangeRules), "Apply", "new(entry.Value, change.Expiry,", "new(null, change.Expiry,")),
         new("a condition on the value holds for every value", 100, new Edit(
             typeof(Condition), "HoldsFor", "&& ValueEquals(value.Bytes.Span).Tag == Tag", "")),
         new("a condition on the value holds for an absent key", 100, new Edit(

@@ -77,7 +77,7 @@ internal static class ReplicationMutants
             """)),
         new("a clear or a listing asks one replica", 200, new Edit(
             typeof(Majority), "AskEachAsync", "new Tally(quorum)",
-            "new Tally(Quorum.Of(NodeSet.Of(self), 0))")),
+            "new Tally(Quorum.Of(NodeSet.Of(replicas.Self), 0))")),
         new("a quorum read believes one replica", 50, new Edit(
             typeof(Replication.Reads.QuorumRead), "QuorumRead", "_tally = new(_quorum);",
             "_tally = new(Quorum.Of(NodeSet.Of(replicas.Self), 0));")),

@@ -54,9 +54,12 @@ internal static class TransactionMutants
         Wrong("an unknown commit is only read", "AnUnknownCommitIsSettled", new Edit(
             typeof(SlotPool), "DecideAsync", "if (first.Result is not Outcome.Unknown)",
             """
-            if (await quorumReader.ReadAsync(execution.SlotKey, new(clock.Now + 5)) is var read
+            if (await locks.Reader.ReadAsync(execution.SlotKey, new(clock.Now + 5)) is var read
                 && !(read?.Entry?.Revision > execution.Revision))
-            """)),
+            """),
+            new Edit(
+                typeof(LockResolver), "CountWait", "executions.CountWait();",
+                "executions.CountWait(); public Reads.QuorumReader Reader => quorumReader;")),
         Wrong("a release ignores the base", "ALateLockWritesNothing",
             new Edit(typeof(Batch), "Release", "&& write.Base == Entry.Revision", "")),
         Wrong("a release ends any lock", "AReleaseEndsOnlyItsLock",
