@@ -42,6 +42,7 @@ internal sealed class ShellVerifier(ShellWorld world)
         var asked = world.Dice.Pick([.. world.Nodes]);
         if (asked is { Process: { IsPaused: false } process, Host: { } host }) process.Run(() => host.Verify(Fast));
         if (!IsDone) Start();
+        else world.PreventsReconciling = false;
     }
 
     private void Judge(ShellNode node)
@@ -67,6 +68,7 @@ internal sealed class ShellVerifier(ShellWorld world)
     /// <summary>All hold it and have examined that the others do, so that nothing is delivered again.</summary>
     private bool HasConverged() => world.Loop.Now > _lastWrite + Quiet
         && world.Nodes.Select(node => node.Disk.Shows(Target)).Distinct().Count() == 1
+        && world.Nodes.Select(node => node.Disk.Content.State.Reconciled).Distinct().Count() == 1
         && world.Nodes.All(node => world.Nodes.All(peer => peer == node || HasExamined(node, peer)));
 
     private bool HoldsIt(ShellNode node) =>
@@ -77,6 +79,9 @@ internal sealed class ShellVerifier(ShellWorld world)
 
     private void Damage(ShellNode node)
     {
+        // A replica that is reconciled further than the others is trusted to have lost no row (rule R191). It would
+        // rule out the right entry before any comparison could find the damage.
+        world.PreventsReconciling = true;
         var row = node.Disk.Content.Read(Target)!;
         _right = row.Entry!.Value;
         var wrong = row.Entry! with { Value = Attempt.ValueOf(666) };
