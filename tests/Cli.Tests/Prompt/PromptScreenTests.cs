@@ -87,6 +87,30 @@ public class PromptScreenTests
     }
 
     [TmuxFact]
+    public async Task Tab_waits_for_a_slow_node_until_the_user_types()
+    {
+        await using var cluster = await ApiCluster.StartAsync();
+        cluster.Put("users/anna", "v"u8.ToArray(), "text/plain");
+        using var pane = await PromptAsync(cluster);
+        var delay = TimeSpan.FromSeconds(1.5);
+        cluster.Fault = async context =>
+        {
+            if (context.Request.Path == "/_/keys") await Task.Delay(delay, context.RequestAborted);
+            return false;
+        };
+        pane.Type("GET u");
+        pane.Press("Tab");
+        await pane.EndsWithAsync("A> GET users/anna");
+
+        delay = Timeout.InfiniteTimeSpan;
+        pane.Press("C-u");
+        pane.Type("GET u");
+        pane.Press("Tab");
+        pane.Type("x");
+        await pane.EndsWithAsync("A> GET ux");
+    }
+
+    [TmuxFact]
     public async Task Lines_are_remembered_without_their_values_and_found_again()
     {
         await using var cluster = await ApiCluster.StartAsync();

@@ -12,7 +12,7 @@ internal readonly record struct Candidates(IReadOnlyList<string> Texts, bool All
 }
 
 /// <summary>Completes words, options, servers, keys and file names.</summary>
-/// <param name="keys">Looks up keys with a prefix. Called on every Tab, so it must be quick.</param>
+/// <param name="keys">Looks up keys with a prefix. Called on every Tab.</param>
 internal sealed class Completer(
     Func<string, CancellationToken, Task<Candidates>> keys, Func<IReadOnlyList<string>> servers)
 {

@@ -14,6 +14,9 @@ internal sealed class LineEditor(Terminal terminal, Keyboard keyboard, History h
     private readonly LineBuffer _buffer = new(history);
     private const string More = "... ";
 
+    /// <summary>How long keystrokes wait for a completion. After that, typing abandons the completion.</summary>
+    private static readonly TimeSpan TypeAhead = TimeSpan.FromSeconds(1);
+
     private readonly Paste _paste = new();
     private HistorySearch? _search;
     private string _prompt = "";
@@ -133,7 +136,16 @@ internal sealed class LineEditor(Terminal terminal, Keyboard keyboard, History h
     private async Task CompleteAsync(CancellationToken cancellation)
     {
         if (completer is null) return;
-        var completed = await completer.CompleteAsync(_buffer.Text, _buffer.Cursor, cancellation);
+        using var lookup = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        var completing = completer.CompleteAsync(_buffer.Text, _buffer.Cursor, lookup.Token);
+        while (await Task.WhenAny(completing, Task.Delay(TypeAhead, terminal.Time, cancellation)) != completing)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            if (!keyboard.IsPressed) continue;
+            await lookup.CancelAsync();
+            return;
+        }
+        var completed = await completing;
         _buffer.Replace(completed.Text, completed.Cursor);
         if (completed.Choices.Count == 0) return;
         Draw();

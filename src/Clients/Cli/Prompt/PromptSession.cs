@@ -256,7 +256,7 @@ internal sealed class PromptSession(
     }
 }
 
-/// <summary>Looks up keys for tab completion. It gives up quickly, because the user is waiting.</summary>
+/// <summary>Looks up keys for tab completion, without retries, because the user is waiting.</summary>
 internal sealed class KeyPrefixes(TimeProvider time, Access access) : IDisposable
 {
     /// <summary>
@@ -265,7 +265,7 @@ internal sealed class KeyPrefixes(TimeProvider time, Access access) : IDisposabl
     /// </summary>
     private const int MaxKeys = 100;
 
-    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(30);
     private readonly Attempts _attempts = new(time, access: access);
 
     public async Task<Candidates> FindAsync(
