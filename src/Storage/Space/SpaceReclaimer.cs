@@ -173,11 +173,15 @@ internal sealed class SpaceReclaimer : IDisposable
 
     private bool IsDueForQuota()
     {
-        var superseded = _database.RegisterBytes - Volatile.Read(ref _live);
+        var stored = _database.RegisterBytes;
+        var superseded = stored - Volatile.Read(ref _live);
+
         // That estimate misses what was overwritten during a compaction. RocksDB's own compactions correct it later,
-        // but a store that refuses values triggers none.
-        if (_reserve.IsOnlyOverQuota)
-            return IsWorthwhileWhenShort(Math.Max(superseded, Volatile.Read(ref _supersededSince)));
+        // but a store that is idle or refuses values triggers none. The count since the last compaction may be too
+        // high, so below the quota it must reach half of the store, which bounds the cost of needless compactions.
+        var counted = Volatile.Read(ref _supersededSince);
+        if (_reserve.IsOnlyOverQuota) return IsWorthwhileWhenShort(Math.Max(superseded, counted));
+        if (counted > stored / 2) superseded = Math.Max(superseded, Math.Min(counted, stored));
         return superseded > _reserve.QuotaLeft && IsWorthwhileWhenShort(superseded);
     }
 

@@ -148,6 +148,27 @@ public sealed class SpaceTests : IDisposable
         Assert.Equal(1, measured);
     }
 
+    /// <summary>As after overwrites during a compaction: the estimate takes their old records for live ones.</summary>
+    [Fact]
+    public async Task Superseded_records_that_the_estimate_has_missed_do_not_use_up_the_quota()
+    {
+        var time = new FakeTimeProvider();
+        var options = new StoreOptions { Time = time, QuotaBytes = 12 * MiB };
+        using var database = new RocksDatabase(_folder.Path, _folder["store"], options, readOnly: false);
+        using var writer = new StoreWriter(database);
+        for (var version = 0; version < 3; version++)
+        {
+            writer.Load(Enumerable.Range(0, 30).Select(i => new StoredRow(Samples.Key(i), Large(i), i + 1)));
+            database.Flush();
+        }
+        var stored = database.RegisterBytes;
+        var reserve = new DiskReserve(options, () => new(database.DataBytes, 1L << 40, 1L << 41));
+        using var reclaimer = new SpaceReclaimer(database, reserve, options, () => { });
+        reclaimer.NoteCommit(written: 2 * stored / 3, superseded: 2 * stored / 3);
+        time.Advance(TimeSpan.FromSeconds(2));
+        await Poll.UntilAsync("the old versions are gone", () => database.RegisterBytes < stored / 2);
+    }
+
     /// <summary>In MiB: a few keys that change often must not make it copy gigabytes of others.</summary>
     [Theory]
     [InlineData(63, 0, DiskRoom.Ample, false)]
