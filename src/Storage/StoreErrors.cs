@@ -125,8 +125,7 @@ internal static class StoreErrors
     public static StoreException Rocks(string folder, Exception e, bool isOpen = false) => e.Message switch
     {
         // RocksDB passes on the C library's text. Where glibc and musl differ, musl's wording is listed last.
-        var text when Has(text, "No space left") || Has(text, "quota exceeded") || Has(text, "Quota exceeded") => new(
-            $"disk full: free space in {folder} and start the node again", e),
+        _ when IsDiskFull(e) => new($"disk full: free space in {folder} and start the node again", e),
         var text when Has(text, "Too many open files") || Has(text, "No file descriptors available") => new(
             $"The node may not open more files in {folder}: raise its limit (ulimit -n, or LimitNOFILE of systemd) and"
             + " start it again.",
@@ -162,6 +161,11 @@ internal static class StoreErrors
     private static bool IsWriting(string part) =>
         part.StartsWith("while", StringComparison.OrdinalIgnoreCase)
         && (Has(part, "for appending") || Has(part, "for write") || Has(part, "renam"));
+
+    /// <remarks>The codes are those of Windows, whose messages depend on the language.</remarks>
+    private static bool IsDiskFull(Exception e) =>
+        Has(e.Message, "No space left") || Has(e.Message, "quota exceeded") || Has(e.Message, "Quota exceeded")
+        || (uint)e.HResult is 0x80070070 or 0x80070027;
 
     private static bool IsDenied(Exception e) =>
         e is UnauthorizedAccessException || Has(e.Message, "Permission denied");

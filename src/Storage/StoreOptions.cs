@@ -52,11 +52,6 @@ internal sealed record StoreOptions
     public long MemtableBytes { get; init; } = 32 * 1024 * 1024;
 
     /// <summary>
-    /// The size of the write-ahead logs, in bytes, above which the memtables are flushed. Default 64 MiB.
-    /// </summary>
-    public long LogBytes { get; init; } = 64 * 1024 * 1024;
-
-    /// <summary>
     /// The record size from which records go into blob files, which compaction copies only to reclaim space. The price
     /// is a separate disk read for each, even in a scan. Default 2 KiB.
     /// </summary>
@@ -97,11 +92,9 @@ internal sealed record StoreOptions
     {
         var usual = Math.Min(UsualReserve, Default.ReserveOn(diskBytes));
         var reserve = Math.Max(Math.Max(MinReserve, usual), ReserveOn(diskBytes));
-        var logs = WithinQuota(reserve / 4, parts: 16);
         return this with
         {
-            MemtableBytes = Math.Min(MemtableBytes, logs / 2),
-            LogBytes = Math.Min(LogBytes, logs),
+            MemtableBytes = Math.Min(MemtableBytes, WithinQuota(reserve / 8, parts: 32)),
             LevelBytes = Math.Min(LevelBytes, WithinQuota(reserve / 4, parts: 4)),
         };
     }
@@ -120,12 +113,16 @@ internal sealed record StoreOptions
     internal long LevelBytes { get; private init; } = 64 * 1024 * 1024;
 
     /// <summary>
-    /// Whether RocksDB writes a new log over an obsolete one. Tests turn it on to write logs as releases up to 0.8 did.
+    /// The size of each of the two files of the write-ahead log, in bytes. The end of a file starts a flush, so it
+    /// comes just before the memtables would start another.
     /// </summary>
-    internal bool HasSpareLog { get; init; }
+    internal long LogSegmentBytes => MemtableBytes * 3 / 4;
+
+    /// <inheritdoc cref="Storage.OldLog"/>
+    internal OldLog OldLog { get; init; }
 
     /// <summary>
-    /// Whether all readable records of the write-ahead logs are replayed, even after a damaged record or a missing log.
+    /// Whether all readable records of RocksDB's own logs are replayed, even after a damaged record or a missing log.
     /// The result may lack commits in its middle.
     /// </summary>
     internal bool ToleratesLogGaps { get => field || IsSalvage; init; }

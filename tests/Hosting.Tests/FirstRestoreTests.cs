@@ -201,11 +201,8 @@ public sealed class FirstRestoreTests : IAsyncLifetime
         }
         Directory.Delete(_folder["A"], recursive: true);
         Directory.Move(_folder["crashed"], _folder["A"]);
-        foreach (var log in Directory.GetFiles(_folder["A/store"], "*.log"))
-        {
-            await using var damaged = File.OpenWrite(log);
-            await damaged.WriteAsync(new byte[16]);
-        }
+        foreach (var log in Directory.GetFiles(_folder["A/store"], "*.wal"))
+            await File.WriteAllBytesAsync(log, new byte[new FileInfo(log).Length]);
 
         using var store = await OpenAsync(A, _backup);
         Assert.Equal(disk, store.Identity.DiskId);

@@ -52,7 +52,7 @@ internal sealed class ListsPart(Cluster cluster) : IDisposable
         await Task.Delay(TimeSpan.FromSeconds(10));
         await ShowListAsync("all keys, 10 s after it", "");
         Show("data files of one store, before and 10 s after it", $"{before} MB, {Megabytes(".sst", ".blob")} MB");
-        Show("its write-ahead logs", $"{Megabytes(".log")} MB");
+        Show("its write-ahead log", $"{Megabytes(".wal")} MB");
         await BatchesAsync(keys / 10, i => Put($"e/{i:d8}"));
         await SendAsync(0, HttpMethod.Post, "/clear");
     }

@@ -1,10 +1,9 @@
 using System.Buffers.Binary;
-using Microsoft.Win32.SafeHandles;
 
 namespace OrleansKv.Storage;
 
 /// <summary>
-/// Checks write-ahead logs and manifests, which share a format, for damage that RocksDB does not report in time.
+/// Checks RocksDB's own logs and manifests, which share a format, for damage that RocksDB does not report in time.
 /// RocksDB never reads these files while it runs. At startup, it hangs if a corrupted type byte marks a record of a
 /// plain (non-recycled) log as recycled.
 /// </summary>
@@ -80,27 +79,6 @@ internal static class LogCheck
     }
 
     public static IEnumerable<string> LogsIn(string database) => Directory.EnumerateFiles(database, "*.log");
-
-    /// <summary>Computes the offset at which a plain log ends after a record of this size is appended.</summary>
-    public static long EndAfter(long end, long recordBytes)
-    {
-        while (recordBytes > 0)
-        {
-            // A record is split at the ends of blocks. The rest of a block that is too short for a header is padding.
-            var room = Block - (end % Block);
-            var fragment = Math.Clamp(room - Header, 0, recordBytes);
-            end += Math.Min(room, Header + fragment);
-            recordBytes -= fragment;
-        }
-        return end;
-    }
-
-    /// <returns>The offset at which a short first record ends; 0 if it is missing or damaged.</returns>
-    public static long EndOfFirstRecord(SafeFileHandle file)
-    {
-        Span<byte> start = stackalloc byte[256];
-        return LengthOfRecord(start[..RandomAccess.Read(file, start, 0)]);
-    }
 
     /// <summary>
     /// Verifies the records of a plain log between two offsets, and at least the last record before them. A log that

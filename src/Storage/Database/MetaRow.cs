@@ -71,23 +71,41 @@ internal static class MetaRow
         state.Totals?.Write(to);
     }
 
-    /// <exception cref="CodecException">A row is damaged or missing.</exception>
-    public static StoredMeta Load(RocksDatabase database, nint snapshot = 0)
+    /// <summary>The number of the last commit that the database would have after a crash, without any log.</summary>
+    /// <exception cref="CodecException">The row is damaged.</exception>
+    public static long FlushedCommit(RocksDatabase database)
     {
+        if (database.Meta.FindDurable(Encoding.UTF8.GetBytes(Last)) is not { } row) return 0;
+        var from = RecordEnvelope.Open(row, VersionOf(Last, row));
+        return ReadLast(ref from, row[0]).Commits;
+    }
+
+    /// <param name="logged">Rows that replace those of the database; null for a deleted one.</param>
+    /// <exception cref="CodecException">A row is damaged or missing.</exception>
+    public static StoredMeta Load(
+        RocksDatabase database, nint snapshot = 0, IReadOnlyDictionary<string, byte[]?>? logged = null)
+    {
+        var all = new SortedDictionary<string, byte[]?>(StringComparer.Ordinal);
+        using (var rows = database.Meta.Rows(KeySpan.All, snapshot))
+        {
+            for (rows.SeekToFirst(); rows.IsValid; rows.Next())
+                all[Encoding.UTF8.GetString(rows.Key)] = rows.Value.ToArray();
+            database.Check(rows);
+        }
+        foreach (var (name, row) in logged ?? Enumerable.Empty<KeyValuePair<string, byte[]?>>()) all[name] = row;
+
         StoreIdentity? identity = null;
         CommittedState? last = null;
         var state = CommittedState.Nothing;
-        using var rows = database.Meta.Rows(KeySpan.All, snapshot);
-        for (rows.SeekToFirst(); rows.IsValid; rows.Next())
+        foreach (var (name, row) in all)
         {
-            var name = Encoding.UTF8.GetString(rows.Key);
-            var from = RecordEnvelope.Open(rows.Value, VersionOf(name, rows.Value));
+            if (row is null) continue;
+            var from = RecordEnvelope.Open(row, VersionOf(name, row));
             if (name == Identity) identity = MetaCodec.ReadIdentity(ref from);
-            else if (name == Last) last = ReadLast(ref from, rows.Value[0]);
+            else if (name == Last) last = ReadLast(ref from, row[0]);
             else state = Read(state, name, ref from);
             from.ExpectEnd();
         }
-        database.Check(rows);
         if (identity is null) throw new CodecException("the identity is missing");
         if (last is null) throw new CodecException("the number of the last commit is missing");
         return new(identity, state with
@@ -157,7 +175,13 @@ internal static class MetaRow
 }
 
 /// <summary>A store's metadata: its identity and its state as of the last commit.</summary>
-internal sealed record StoredMeta(StoreIdentity Identity, CommittedState State);
+internal sealed record StoredMeta(StoreIdentity Identity, CommittedState State)
+{
+    /// <summary>
+    /// A sign of lost commits that was found while the write-ahead log was read; null if there was none.
+    /// </summary>
+    public LogFault? LogFault { get; init; }
+}
 
 /// <summary>Encodes and decodes the content of meta rows, without their version byte and checksum.</summary>
 internal static class MetaCodec

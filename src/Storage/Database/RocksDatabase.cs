@@ -5,8 +5,8 @@ using static OrleansKv.Storage.RocksNative;
 namespace OrleansKv.Storage;
 
 /// <summary>
-/// The RocksDB database of a store, with its three column families. Every block that is read, and every record of the
-/// write-ahead log, is verified against its checksum.
+/// The RocksDB database of a store, with its three column families. Every block that is read is verified against its
+/// checksum.
 /// </summary>
 /// <exception cref="StoreException">Thrown by every method: the database is damaged or cannot be read.</exception>
 internal sealed class RocksDatabase : IDisposable
@@ -17,6 +17,7 @@ internal sealed class RocksDatabase : IDisposable
     private const byte ForceOptimized = 3;
     private const int ForceGarbageCollection = 0;
     private const int BlockCacheTier = 1;
+    private const int PersistedTier = 2;
     private const string VersionProperty = "rocksdb.current-super-version-number";
 
     // Native read and write options, shared by all databases and never freed.
@@ -25,6 +26,7 @@ internal sealed class RocksDatabase : IDisposable
     private static readonly nint WithValues;
     private static readonly nint Once;
     private static readonly nint FromMemory;
+    private static readonly nint FromFiles;
     private static readonly nint WithoutFlush;
 
     private readonly string _folder;
@@ -54,6 +56,8 @@ internal sealed class RocksDatabase : IDisposable
         rocksdb_readoptions_set_fill_cache(Once, 0);
         FromMemory = rocksdb_readoptions_create();
         rocksdb_readoptions_set_read_tier(FromMemory, BlockCacheTier);
+        FromFiles = rocksdb_readoptions_create();
+        rocksdb_readoptions_set_read_tier(FromFiles, PersistedTier);
         WithoutFlush = rocksdb_livefiles_storage_info_options_create();
         rocksdb_livefiles_storage_info_options_set_wal_size_for_flush(WithoutFlush, ulong.MaxValue);
     }
@@ -96,9 +100,9 @@ internal sealed class RocksDatabase : IDisposable
     /// <summary>The column family with the store's metadata, by name.</summary>
     public Family Meta { get; }
 
-    /// <summary>Writes a batch atomically. On return, it is synced and visible to all readers.</summary>
+    /// <summary>Writes a batch atomically. On return, it is visible to all readers.</summary>
     /// <param name="isLogged">
-    /// False skips the write-ahead log, so the batch is durable only after a <see cref="Flush"/>.
+    /// Whether to sync it in RocksDB's own log. Otherwise the database has it durably only after a <see cref="Flush"/>.
     /// </param>
     public void Write(RocksBatch batch, bool isLogged = true)
     {
@@ -271,47 +275,20 @@ internal sealed class RocksDatabase : IDisposable
     /// <param name="waits">
     /// If false, the flush is only started. It is skipped if another one is in progress, or during a write stall.
     /// </param>
-    public void Flush(bool waits = true)
+    /// <returns>False if the flush was skipped.</returns>
+    public bool Flush(bool waits = true)
     {
-        if (!waits && Number("rocksdb.num-immutable-mem-table") > 0) return;
+        if (!waits && !IsFlushed) return false;
         var options = rocksdb_flushoptions_create();
         rocksdb_flushoptions_set_wait(options, (byte)(waits ? 1 : 0));
         nint error = 0;
         rocksdb_flushoptions_set_allow_write_stall(options, 1); // otherwise it waits for compactions
         rocksdb_flush_cfs(_database, options, _families, _families.Length, ref error);
         rocksdb_flushoptions_destroy(options);
-        if (error == 0) return;
+        if (error == 0) return true;
         var failure = RocksException.Take(error);
-        if (!waits && failure.Message.Contains("Writes have been stopped", StringComparison.Ordinal)) return;
+        if (!waits && failure.Message.Contains("Writes have been stopped", StringComparison.Ordinal)) return false;
         throw StoreErrors.Rocks(_folder, failure, _isOpen);
-    }
-
-    /// <summary>The path of the write-ahead log that is being written; null if there is no such file.</summary>
-    public string? FindCurrentLog()
-    {
-        using var use = Use();
-        nint error = 0;
-        var file = rocksdb_get_current_wal_file(_database, ref error);
-        if (error != 0)
-        {
-            _ = RocksException.Take(error);
-            return null;
-        }
-        var number = rocksdb_wal_file_log_number(file);
-        rocksdb_wal_file_destroy(file);
-        return Path.Combine(_path, $"{number:d6}.log");
-    }
-
-    /// <summary>Rotates the WAL, and flushes all rows of the earlier logs to SST files.</summary>
-    public void ReplaceLog()
-    {
-        using var use = Use();
-
-        // RocksDB does not rotate an empty WAL, so write something first. No meta row has this name.
-        using var batch = new RocksBatch();
-        batch.Delete(Meta, "-"u8);
-        Write(batch);
-        Flush();
     }
 
     /// <summary>A number that grows with every flush and compaction, after its record in the manifest.</summary>
@@ -349,12 +326,16 @@ internal sealed class RocksDatabase : IDisposable
     /// Writes a new manifest from memory. RocksDB has no call for that, but does it when a flush finds the manifest
     /// above its size limit.
     /// </summary>
-    /// <param name="flush">Flushes at least one row, and waits for that.</param>
-    public void RewriteManifest(Action flush)
+    public void RewriteManifest()
     {
         using var use = Use();
         LimitManifest(bytes: 1, growthPercent: 0);
-        flush();
+
+        // RocksDB does not flush empty memtables, so write something first. No meta row has this name.
+        using var batch = new RocksBatch();
+        batch.Delete(Meta, "-"u8);
+        Write(batch, isLogged: false);
+        Flush();
         LimitManifest(_manifestBytes, RocksOptions.ManifestGrowthPercent);
 
         void LimitManifest(long bytes, int growthPercent)
@@ -495,6 +476,25 @@ internal sealed class RocksDatabase : IDisposable
     {
         public nint Handle { get; } = handle;
 
+        /// <summary>The number by which a write batch names the family.</summary>
+        public uint Id { get; } = rocksdb_column_family_handle_get_id(handle);
+
+        /// <summary>
+        /// Reads a row as a crash would leave it: without writes that are neither flushed nor logged.
+        /// </summary>
+        /// <returns>Null when there is no such row.</returns>
+        public byte[]? FindDurable(ReadOnlySpan<byte> key)
+        {
+            using var use = owner.Use();
+            nint error = 0;
+            var row = rocksdb_get_pinned_cf(owner._database, FromFiles, Handle, key, (nuint)key.Length, ref error);
+            owner.ThrowIf(error);
+            if (row == 0) return null;
+            var value = ValueOf(row).ToArray();
+            rocksdb_pinnableslice_destroy(row);
+            return value;
+        }
+
         /// <summary>Reads and decodes the record of a key.</summary>
         /// <returns>Null when there is no such row.</returns>
         /// <param name="isOnce">Whether to keep the blocks that are read out of the block cache.</param>
@@ -572,17 +572,14 @@ internal sealed class RocksBatch : SafeHandle
 {
     public RocksBatch() : base(0, ownsHandle: true) => SetHandle(rocksdb_writebatch_create());
 
+    /// <summary>Copies the <see cref="Content"/> of another batch.</summary>
+    public RocksBatch(ReadOnlySpan<byte> content) : base(0, ownsHandle: true) =>
+        SetHandle(rocksdb_writebatch_create_from(content, (nuint)content.Length));
+
     public override bool IsInvalid => handle == 0;
 
-    /// <summary>The size of the batch, which is also that of its record in the write-ahead log.</summary>
-    public long Bytes
-    {
-        get
-        {
-            _ = rocksdb_writebatch_data(this, out var bytes);
-            return (long)bytes;
-        }
-    }
+    /// <summary>The batch in RocksDB's encoding. Valid until the batch is changed or disposed.</summary>
+    public unsafe ReadOnlySpan<byte> Content => new(rocksdb_writebatch_data(this, out var bytes), (int)bytes);
 
     public void Clear() => rocksdb_writebatch_clear(this);
 

@@ -51,6 +51,9 @@ internal static partial class RocksNative
     public static partial void rocksdb_column_family_handle_destroy(nint family);
 
     [LibraryImport(Library)]
+    public static partial uint rocksdb_column_family_handle_get_id(nint family);
+
+    [LibraryImport(Library)]
     public static partial void rocksdb_free(nint memory);
 
     [LibraryImport(Library, StringMarshalling = StringMarshalling.Utf8)]
@@ -68,16 +71,6 @@ internal static partial class RocksNative
     /// <returns>A C string that the file list owns; do not free it.</returns>
     [LibraryImport(Library)]
     public static partial nint rocksdb_livefiles_name(nint files, int index);
-
-    /// <summary>Describes the current write-ahead log. Fails if its file is missing.</summary>
-    [LibraryImport(Library)]
-    public static partial nint rocksdb_get_current_wal_file(nint database, ref nint error);
-
-    [LibraryImport(Library)]
-    public static partial ulong rocksdb_wal_file_log_number(nint file);
-
-    [LibraryImport(Library)]
-    public static partial void rocksdb_wal_file_destroy(nint file);
 
     /// <returns>A C string that the file list owns; do not free it.</returns>
     [LibraryImport(Library)]
@@ -223,10 +216,13 @@ internal static partial class RocksNative
     public static partial nint rocksdb_writebatch_create();
 
     [LibraryImport(Library)]
+    public static partial nint rocksdb_writebatch_create_from(ReadOnlySpan<byte> content, nuint bytes);
+
+    [LibraryImport(Library)]
     public static partial void rocksdb_writebatch_destroy(nint batch);
 
     [LibraryImport(Library)]
-    public static partial nint rocksdb_writebatch_data(RocksBatch batch, out nuint bytes);
+    public static unsafe partial byte* rocksdb_writebatch_data(RocksBatch batch, out nuint bytes);
 
     [LibraryImport(Library)]
     public static partial void rocksdb_writebatch_clear(RocksBatch batch);
@@ -360,7 +356,7 @@ internal static partial class RocksNative
     public static partial void rocksdb_options_set_max_open_files(nint options, int value);
 
     [LibraryImport(Library)]
-    public static partial void rocksdb_options_set_max_total_wal_size(nint options, ulong value);
+    public static partial void rocksdb_options_set_avoid_flush_during_shutdown(nint options, byte value);
 
     [LibraryImport(Library)]
     public static partial void rocksdb_options_set_recycle_log_file_num(nint options, nuint value);

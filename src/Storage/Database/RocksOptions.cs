@@ -53,15 +53,16 @@ internal sealed class RocksOptions : IDisposable
         // All families are flushed together, so that losing the end of the manifest loses the newest commits of all.
         rocksdb_options_set_atomic_flush(handle, 1);
         rocksdb_options_set_wal_recovery_mode(handle, options.ToleratesLogGaps ? SkipDamaged : PointInTime);
-        // Detects a missing write-ahead log when a newer one is present. The sync mark alone would not, because it only
-        // names the last commit.
+        // Below feature level 6, detects a missing log when a newer one is present. The sync mark alone would not,
+        // because it only names the last commit.
         rocksdb_options_set_track_and_verify_wals(handle, (byte)(options.ToleratesLogGaps ? 0 : 1));
         rocksdb_options_set_paranoid_checks(handle, (byte)(options.IsSalvage ? 0 : 1));
         // There is one writer: nothing is gained by concurrent inserts, or by waiting for others.
         rocksdb_options_set_allow_concurrent_memtable_write(handle, 0);
         rocksdb_options_set_enable_write_thread_adaptive_yield(handle, 0);
         rocksdb_options_set_db_write_buffer_size(handle, (nuint)options.MemtableBytes);
-        rocksdb_options_set_max_total_wal_size(handle, (ulong)options.LogBytes);
+        // The write-ahead log has every unflushed commit, and the folder may no longer be this database's.
+        rocksdb_options_set_avoid_flush_during_shutdown(handle, 1);
         // Without a limit, RocksDB keeps all files open: several thousand for 100 GB.
         if (new OpenFiles(options.OpenFileLimit ?? OpenFiles.Current.Limit) is { Limit: < ManyFiles } files)
             rocksdb_options_set_max_open_files(handle, files.Database);
@@ -74,7 +75,7 @@ internal sealed class RocksOptions : IDisposable
         // Let the operating system read ahead. RocksDB's own read-ahead restarts with each page of a long scan, and
         // does not cover blob files.
         rocksdb_options_set_advise_random_on_open(handle, 0);
-        rocksdb_options_set_recycle_log_file_num(handle, options.HasSpareLog ? 1u : 0u);
+        rocksdb_options_set_recycle_log_file_num(handle, options.OldLog == OldLog.Recycled ? 1u : 0u);
         // Allocate no space in advance: a nearly full disk needs it for other files.
         rocksdb_options_set_allow_fallocate(handle, 0);
         // One flush and two compactions. Reclaiming space can occupy one for minutes, and commits stall if new files

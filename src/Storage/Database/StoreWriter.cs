@@ -7,8 +7,8 @@ using OrleansKv.Consensus.Codec;
 namespace OrleansKv.Storage;
 
 /// <summary>Turns a batch into one atomic, synced write of the database. For one thread at a time.</summary>
-/// <param name="logged">Called with the size of each commit's record in the write-ahead log, after its sync.</param>
-internal sealed class StoreWriter(RocksDatabase database, Action<long>? logged = null) : IDisposable
+/// <param name="log">Null for a database that is still being created, whose writes go to RocksDB's own log.</param>
+internal sealed class StoreWriter(RocksDatabase database, CommitLog? log = null) : IDisposable
 {
     /// <summary>
     /// The size in bytes below which a store flushes its memtables early. They then hold mostly superseded versions of
@@ -68,9 +68,7 @@ internal sealed class StoreWriter(RocksDatabase database, Action<long>? logged =
         // Insert after all deletes: the memtable's skip list is fastest when it continues from its last position.
         foreach (var row in commit.After) Add(row);
         Add(commit.Batch);
-        AddLast(commit.State);
-        database.Write(_write);
-        logged?.Invoke(_write.Bytes);
+        Commit(commit.State);
         if ((_rows += commit.After.Count) < SmallStoreRows) return;
         _rows = 0;
         using var use = database.Use();
@@ -85,8 +83,7 @@ internal sealed class StoreWriter(RocksDatabase database, Action<long>? logged =
         _write.Clear();
         Meta(MetaRow.Identity, identity, MetaCodec.Write);
         Add(new StoreBatch { Loss = state.Loss, Level = state.Level == FeatureLevel.First ? 0 : state.Level });
-        AddLast(state);
-        database.Write(_write);
+        Commit(state);
     }
 
     /// <summary>Adds rows to a new database, with the change numbers that they have. Nothing is synced.</summary>
@@ -146,8 +143,13 @@ internal sealed class StoreWriter(RocksDatabase database, Action<long>? logged =
             Meta(MetaRow.Level, batch.Level, (to, level) => to.Number(level), MetaRow.LevelVersion);
     }
 
-    private void AddLast(CommittedState state) =>
+    /// <summary>Ends the batch with the state after it, and returns when it is durable.</summary>
+    private void Commit(CommittedState state)
+    {
         Meta(MetaRow.Last, state, MetaRow.WriteLast, MetaRow.VersionOf(state));
+        if (log is null) database.Write(_write);
+        else log.Write(_write, state);
+    }
 
     private void Meta<T>(
         string name, T value, Action<ByteWriter, T> write, byte version = RecordEnvelope.Version)

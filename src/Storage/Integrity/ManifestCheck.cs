@@ -13,8 +13,30 @@ internal sealed class ManifestCheck(RocksDatabase database)
     private long _version = -1;
     private long _verifiedBytes;
 
+    /// <summary>Writes a new manifest if the current one is damaged.</summary>
+    /// <returns>Whether it was damaged.</returns>
+    public bool Repair()
+    {
+        if (IsIntact()) return false;
+        database.RewriteManifest();
+        return true;
+    }
+
+    /// <summary>RocksDB verifies the manifest when it closes, but takes the zeros of a hole for padding.</summary>
+    public void RepairBeforeClose()
+    {
+        try
+        {
+            Repair();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The next start reports the damage.
+        }
+    }
+
     /// <summary>Verifies the records added since the previous call, and the last ones before them.</summary>
-    public bool IsIntact()
+    private bool IsIntact()
     {
         // The lookup lists all files, so it is repeated only after a flush or compaction.
         var version = database.Version;

@@ -112,7 +112,13 @@ internal sealed class StoreScrub : IDisposable
 
     private RocksDatabase Open()
     {
-        var small = _options with { BlockCacheBytes = 1 << 20, HasDirectReads = true, LoadsIndexes = true };
+        var small = _options with
+        {
+            BlockCacheBytes = 1 << 20,
+            HasDirectReads = true,
+            LoadsIndexes = true,
+            ToleratesLogGaps = true, // all rows are flushed, and a cleanup job may have deleted RocksDB's empty log
+        };
         try
         {
             return new(_folder, _path, small, readOnly: true);

@@ -21,4 +21,7 @@ internal static class DiskLevels
     /// The first level that stores a <see cref="KeyCensus"/>, for comparing replicas, in every commit (rule R129).
     /// </summary>
     public const int Censuses = 5;
+
+    /// <summary>The first level whose commits go to the store's own write-ahead log, instead of RocksDB's.</summary>
+    public const int WriteAheadLog = 6;
 }

@@ -106,8 +106,8 @@ internal sealed class LockedStore : IDisposable
             Origin = state.Origin,
             IsUnused = _isDatabase && state is { Configuration: null, Loss: null }
                 && state.LastChange == (state.Origin?.Rows ?? 0)
-                // A store whose first log is damaged looks new. Only the mark shows that it had commits.
-                && StoreOpening.LossShownByMark(_folder.Path, _meta) is null,
+                // A store whose first commits were lost from its log looks new.
+                && StoreOpening.FindLoss(_folder.Path, _meta) is null,
         };
     }
 

@@ -30,9 +30,7 @@ internal sealed class RocksStore : IAcceptorStore
     private readonly RowWalks _walks;
     private readonly FileCheck _files;
     private readonly ManifestCheck _manifest;
-
-    /// <summary>Replaces a lost WAL. Null if the store had already lost commits, or a test recycles its logs.</summary>
-    private readonly LogGuard? _log;
+    private readonly CommitLog _log;
 
     /// <summary>Placeholders for the rows that the next commit overwrites without having read them.</summary>
     /// <remarks>Used only by the writer thread, as are the next two fields.</remarks>
@@ -63,17 +61,18 @@ internal sealed class RocksStore : IAcceptorStore
         _committed = open.State;
         _files = new(folder, _database);
         _manifest = new(_database);
-        if (open.State.Loss is null && !options.HasSpareLog) _log = new(folder.Path, _database, _files.ThrowIfMoved);
+        _log = open.Log;
+        _log.ThrowIfMoved = _files.ThrowIfMoved;
         Identity = open.Identity;
         _cache = new(options.CacheBytes, options.BallotFingerprints);
         _cache.Fit(open.State.Count);
-        _writer = new(_database, _log is null ? null : _log.AfterCommit);
+        _writer = new(_database, _log);
         _damage = new(folder.Path, _mark, _files);
         _walks = new(folder.Path, _database, _damage, AwaitPublished);
         _summary = new(folder.Path, Identity.DiskId);
         _keys = _summary.Load(_database, open.State);
         _reserve = new(options, Measure, ballast);
-        _reclaimer = new(_database, _reserve, options, _files.ThrowIfMoved);
+        _reclaimer = new(_database, _reserve, options, _files.ThrowIfMoved, _log);
     }
 
     public StoreIdentity Identity { get; }
@@ -214,9 +213,6 @@ internal sealed class RocksStore : IAcceptorStore
         if (batch.IsEmpty) return;
         try
         {
-            // RocksDB creates files by their paths, so it would put the next log into a folder that replaced its own.
-            if (_log is null) _files.ThrowIfMoved();
-            else _log.BeforeCommit();
             var census = Census.Complete(_committed.Census ?? default, _committed.State.Epoch);
             var prepared = _writer.Prepare(_committed, batch, RowForWriter, census);
             _standIns.Clear();
@@ -371,12 +367,12 @@ internal sealed class RocksStore : IAcceptorStore
     /// <exception cref="StoreException">Other files are gone, and the store accepts no more commits.</exception>
     public bool CheckFiles()
     {
-        if (_isBroken || Loss is not null || _log is null) return false;
+        if (_isBroken || Loss is not null) return false;
         try
         {
             _files.ThrowIfIncomplete();
-            if (!_manifest.IsIntact()) _database.RewriteManifest(flush: _log.Replace);
-            var hasReplaced = _log.Check();
+            var hasReplaced = _manifest.Repair();
+            hasReplaced |= _log.Check(mayFlush: Room < DiskRoom.Exhausted);
             if (_mark.IsIn(_folder.Path)) return hasReplaced;
 
             // Recreate the missing sync mark, or the next start would make this intact replica a non-voter.
@@ -415,8 +411,8 @@ internal sealed class RocksStore : IAcceptorStore
     }
 
     /// <summary>
-    /// Flushes the memtables, so that a stopped store does not depend on its WAL, which looks like a disposable log
-    /// file. Called after the last commit; a failure leaves the WAL as it is.
+    /// Flushes the memtables and empties the WAL, so that a stopped store does not depend on it. Called after the last
+    /// commit; a failure leaves the WAL as it is.
     /// </summary>
     public void FlushForStop()
     {
@@ -426,6 +422,7 @@ internal sealed class RocksStore : IAcceptorStore
             CheckFiles(); // never flush into a folder that has replaced this store's
             if (Room < DiskRoom.Exhausted) _database.FlushWithin(LongestLastFlush);
             _mark.Begin(_committed.Commits, _committed.LastChange); // two equal slots in the mark mean a clean stop
+            _log.Empty(flushes: false);
         }
         catch (IOException)
         {
@@ -443,11 +440,12 @@ internal sealed class RocksStore : IAcceptorStore
         var isIntact = !_isBroken && Loss is null && !_files.IsReplaced;
         if (isIntact && Room == DiskRoom.Ample) _summary.SaveLast(_committed, _keys);
         _reclaimer.Dispose();
+        if (isIntact && !_files.IsMoved) _manifest.RepairBeforeClose();
         _writer.Dispose();
         if (_files.IsReplaced) _database.Abandon();
         else _database.Dispose();
         _mark.Dispose();
-        _log?.Dispose();
+        _log.Dispose();
         _files.Dispose();
         _folder.Dispose();
     }
@@ -469,6 +467,8 @@ internal sealed class RocksStore : IAcceptorStore
     }
 
     internal RocksDatabase Database => _database;
+
+    internal CommitLog Log => _log;
 
     internal CensusCompletion Census { get; } = new();
 

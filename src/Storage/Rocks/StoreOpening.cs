@@ -29,7 +29,9 @@ internal static class StoreOpening
         return Start(folder.Path, options, isNew: false);
     }
 
-    /// <summary>Reads the meta rows of the database; null when the folder has none. Writes nothing.</summary>
+    /// <summary>
+    /// Reads the metadata of the database and its log; null when the folder has none. Writes nothing.
+    /// </summary>
     public static StoredMeta? Inspect(string folder, StoreOptions options)
     {
         var path = StoreFolder.DatabaseIn(folder);
@@ -37,18 +39,18 @@ internal static class StoreOpening
         var hasNoLog = HasNoLog(folder);
         using var database =
             new RocksDatabase(folder, path, options with { ToleratesLogGaps = hasNoLog }, readOnly: true);
-        var found = Load(database, folder);
+        var found = Decoding(folder, () => LogRecovery.Read(folder, database, new(database, withRegisters: false)));
+        if (found.LogFault is { IsFileMissing: true } fault) throw StoreErrors.Damaged(folder, fault.Description);
 
-        // A clean stop leaves an empty log, so a missing log is harmless only if the sync mark proves a clean stop.
-        if (hasNoLog
-            && (MarkOf(folder, found) is null
-                || !SyncMark.ShowsCleanStopAt(folder, found.Identity.DiskId, found.State.Commits)))
+        // Below level 6, RocksDB's own log has the commits. Only a clean stop is known to leave it empty.
+        if (hasNoLog && found.State.Level < DiskLevels.WriteAheadLog && !LogRecovery.WasStoppedCleanly(folder, found))
             throw StoreErrors.Damaged(folder, "its write-ahead logs, store/*.log, are missing");
         return found;
     }
 
     /// <summary>
-    /// Readies the write-ahead logs for the writable open, which deletes them whether or not it has replayed them.
+    /// Readies RocksDB's own logs for the writable open, and records any loss. The start deletes those logs and the
+    /// store's write-ahead log, and with them the evidence.
     /// </summary>
     /// <returns>The options for that open.</returns>
     private static StoreOptions PrepareLogs(string folder, StoreOptions options, StoredMeta found)
@@ -59,7 +61,8 @@ internal static class StoreOpening
         {
             if (HasNoLog(folder)) new RocksDatabase(folder, path, tolerant, readOnly: false).Dispose(); // begins a log
             else if (RecycledLogs.CutRemains(path)) found = Inspect(folder, options)!;
-            if (LossOf(MarkOf(folder, found), found.State) is not { } loss) return options;
+            var loss = LossOf(MarkOf(folder, found), found.State) ?? found.LogFault?.Description;
+            if (loss is null) return options;
 
             // The logs may hold commits after a gap, which a recovery needs. Replaying them would hide the gap from the
             // sync mark, so first record that the disk must never vote again.
@@ -73,6 +76,7 @@ internal static class StoreOpening
         }
     }
 
+    /// <summary>Whether the files of RocksDB's own log are gone. From level 6 on, they hold no commits.</summary>
     public static bool HasNoLog(string folder)
     {
         try
@@ -114,18 +118,19 @@ internal static class StoreOpening
         StoredMeta meta;
         try
         {
-            // Loading bypasses the write-ahead log, which RocksDB does not allow while it recycles logs.
-            using var database = new RocksDatabase(folder, path, options with { HasSpareLog = false }, readOnly: false);
+            using var database = new RocksDatabase(folder, path, options with { OldLog = default }, readOnly: false);
             using var writer = new StoreWriter(database);
             meta = fill(database, writer);
             writer.Start(meta.Identity, meta.State);
+            database.Flush();
         }
         catch
         {
             DeleteUnfinished(folder); // it may have filled the disk
             throw;
         }
-        // Write the mark before the rename: a database without one counts as having lost data.
+        // Write the mark before the rename: a database without one counts as having lost data. It shows a clean stop,
+        // so the database needs no log yet.
         using (var mark = SyncMark.Open(folder, meta.Identity.DiskId))
         {
             mark.Begin(meta.State.Commits, meta.State.LastChange);
@@ -166,10 +171,13 @@ internal static class StoreOpening
         StoreFolder.DeleteScrub(folder); // left behind if the process was killed
         var database = new RocksDatabase(folder, StoreFolder.DatabaseIn(folder), options, readOnly: false);
         SyncMark? mark = null;
+        CommitLog? log = null;
         try
         {
-            var (identity, state) = Load(database, folder);
+            var (identity, state) = Decoding(folder, () => LogRecovery.Apply(folder, database));
             mark = SyncMark.Open(folder, identity.DiskId);
+            log = new(folder, database, identity.DiskId, options);
+            log.Begin(state);
             state = state with
             {
                 Commits = state.Commits + 1,
@@ -181,26 +189,27 @@ internal static class StoreOpening
             if (!isNew) identity = identity.Next(Guid.NewGuid(), state.LastChange);
 #pragma warning restore RS0030
             // Sync the new boot number before the node proposes, or it could reuse a ballot after a crash (R1).
-            using (var writer = new StoreWriter(database)) writer.Start(identity, state);
+            using (var writer = new StoreWriter(database, log)) writer.Start(identity, state);
             mark.Begin(state.Commits, state.LastChange);
             if (state.Level > FeatureLevel.First) StoreBarrier.Put(folder);
-            return new(database, mark, identity, state);
+            return new(database, log, mark, identity, state);
         }
         catch
         {
+            log?.Dispose();
             mark?.Dispose();
             database.Dispose();
             throw;
         }
     }
 
-    /// <summary>The data loss that the sync mark records or reveals; null if there is none. Read-only.</summary>
-    public static string? LossShownByMark(string folder, StoredMeta meta)
+    /// <summary>The data loss that the sync mark or the log reveals; null if there is none. Read-only.</summary>
+    public static string? FindLoss(string folder, StoredMeta meta)
     {
         try
         {
             var (found, loss) = SyncMark.Peek(folder, meta.Identity.DiskId);
-            return loss ?? LossOf(found, meta.State);
+            return loss ?? LossOf(found, meta.State) ?? meta.LogFault?.Description;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -222,11 +231,12 @@ internal static class StoreOpening
             + $" {state.Commits} (change {state.LastChange}): one of its files is damaged or outdated";
     }
 
-    private static StoredMeta Load(RocksDatabase database, string folder)
+    /// <summary>Reads the metadata, and reports a row that cannot be decoded as damage.</summary>
+    private static StoredMeta Decoding(string folder, Func<StoredMeta> read)
     {
         try
         {
-            return MetaRow.Load(database);
+            return read();
         }
         catch (CodecException e)
         {
@@ -235,5 +245,6 @@ internal static class StoreOpening
     }
 }
 
-/// <summary>The open database, sync mark and metadata from which a <see cref="RocksStore"/> is built.</summary>
-internal sealed record OpenStore(RocksDatabase Database, SyncMark Mark, StoreIdentity Identity, CommittedState State);
+/// <summary>The open database, log, sync mark and metadata from which a <see cref="RocksStore"/> is built.</summary>
+internal sealed record OpenStore(
+    RocksDatabase Database, CommitLog Log, SyncMark Mark, StoreIdentity Identity, CommittedState State);

@@ -19,6 +19,7 @@ internal sealed class StoreSalvage : IDisposable
     private readonly string _folder;
     private readonly StoreFolder? _lock;
     private readonly RocksDatabase _database;
+    private readonly LoggedRows _logged;
     private readonly StoredMeta? _meta;
     private readonly List<string> _unreadable = [];
     private long _rows;
@@ -28,14 +29,16 @@ internal sealed class StoreSalvage : IDisposable
     {
         _folder = folder;
         _lock = held;
-        if (TryOpen(out _meta, out var loss) is { } whole)
+        if (TryOpen(out _meta, out var loss) is var (whole, logged))
         {
             _database = whole;
+            _logged = logged;
             return;
         }
         Loss = loss;
         _database = Open(StoreOptions.Default with { IsSalvage = true });
-        _meta = TryLoad(_database, out _) ?? _meta;
+        _logged = new(_database, withRegisters: true);
+        _meta = ReadWhatIsLeft() ?? _meta;
     }
 
     /// <summary>The identity and cluster configuration of the store; null if they cannot be read.</summary>
@@ -123,21 +126,22 @@ internal sealed class StoreSalvage : IDisposable
     /// <summary>Opens the store as a node would.</summary>
     /// <param name="loss">A description of the damage, if any.</param>
     /// <returns>Null if the store is damaged.</returns>
-    private RocksDatabase? TryOpen(out StoredMeta? meta, out string? loss)
+    private (RocksDatabase Database, LoggedRows Logged)? TryOpen(out StoredMeta? meta, out string? loss)
     {
         meta = null;
         RocksDatabase? database = null;
         try
         {
-            // Without logs, the store is intact only after a clean stop. Otherwise the inspection throws.
+            // The inspection throws if the store needs RocksDB's own logs, and they are gone.
             var needsNoLog = StoreOpening.HasNoLog(_folder)
                 && StoreOpening.Inspect(_folder, StoreOptions.Default) is not null;
-            database = Open(StoreOptions.Default with { ToleratesLogGaps = needsNoLog });
-            meta = TryLoad(database, out loss);
+            var opened = database = Open(StoreOptions.Default with { ToleratesLogGaps = needsNoLog });
+            var logged = new LoggedRows(database, withRegisters: true);
+            meta = TryLoad(() => LogRecovery.Read(_folder, opened, logged), out loss);
             if (meta is not null)
             {
-                loss = StoreErrors.FindingOfStored(meta.State.Loss ?? StoreOpening.LossShownByMark(_folder, meta));
-                if (loss is null) return database;
+                loss = StoreErrors.FindingOfStored(meta.State.Loss ?? StoreOpening.FindLoss(_folder, meta));
+                if (loss is null) return (database, logged);
             }
         }
         catch (StoreException e)
@@ -148,17 +152,52 @@ internal sealed class StoreSalvage : IDisposable
         return null;
     }
 
-    private static StoredMeta? TryLoad(RocksDatabase database, out string? why)
+    private static StoredMeta? TryLoad(Func<StoredMeta> load, out string? why)
     {
         why = null;
         try
         {
-            return MetaRow.Load(database);
+            return load();
         }
         catch (Exception e) when (e is StoreException or CodecException)
         {
             why = (e as StoreException)?.Finding ?? e.Message;
             return null;
+        }
+    }
+
+    /// <summary>Reads the metadata and the log of a damaged store.</summary>
+    /// <returns>Null if the metadata cannot be read.</returns>
+    private StoredMeta? ReadWhatIsLeft()
+    {
+        var flushed = TryLoad(() => MetaRow.Load(_database), out _);
+        return TryLoad(flushed is null ? ReadWholeLog : ReadUnflushed, out _) ?? flushed;
+
+        StoredMeta ReadUnflushed() => LogRecovery.Read(_folder, _database, _logged, isSalvage: true);
+
+        // It is unknown which commits the database has. The log has the newest ones, so applying them twice is
+        // harmless.
+        StoredMeta ReadWholeLog()
+        {
+            var log = new LogFolder(_folder) { SkipsUnreadablePages = true };
+            LogReplay.Run(log, disk: null, flushed: 0, _logged.Apply);
+            return MetaRow.Load(_database, logged: _logged.Meta);
+        }
+    }
+
+    /// <summary>Reads the newest row of a key, from the log or else from the database.</summary>
+    /// <exception cref="StoreException">The row is damaged.</exception>
+    private Entry? Find(Key key)
+    {
+        if (!_logged.Registers.TryGetValue(key.Text, out var record))
+            return _logged.IsSwept ? null : _database.Registers.Find(Encoding.UTF8.GetBytes(key.Text))?.Register?.Entry;
+        try
+        {
+            return record is null ? null : RecordCodec.Decode(record).Register?.Entry;
+        }
+        catch (CodecException e)
+        {
+            throw StoreErrors.Damaged(_folder, $"a record: {e.Message}", e);
         }
     }
 
@@ -171,7 +210,7 @@ internal sealed class StoreSalvage : IDisposable
         _rows++;
         try
         {
-            return _database.Registers.Find(Encoding.UTF8.GetBytes(key.Text))?.Register?.Entry;
+            return Find(key);
         }
         catch (StoreException)
         {
@@ -188,8 +227,7 @@ internal sealed class StoreSalvage : IDisposable
         Locks++;
         try
         {
-            var slot = _database.Registers.Find(Encoding.UTF8.GetBytes(held.Execution.SlotKey.Text));
-            return SlotState.Of(slot?.Register?.Entry).Resolve(key, entry);
+            return SlotState.Of(Find(held.Execution.SlotKey)).Resolve(key, entry);
         }
         catch (StoreException)
         {
@@ -197,11 +235,27 @@ internal sealed class StoreSalvage : IDisposable
         }
     }
 
-    /// <summary>
-    /// Lists all keys in byte order. If damage ends the scan of the registers, the rest comes from the index of
-    /// changes.
-    /// </summary>
+    /// <summary>Lists the keys of the database and of the log, in byte order.</summary>
     private IEnumerable<Key> Keys()
+    {
+        var logged = new Queue<Key>();
+        foreach (var (name, record) in _logged.Registers)
+            if (record is not null && Key.TryCreateAny(name, out var key, out _))
+                logged.Enqueue(key);
+        foreach (var flushed in _logged.IsSwept ? [] : FlushedKeys())
+        {
+            while (logged.TryPeek(out var next) && KeySpan.IsBelow(next.Text, flushed.Text))
+                yield return logged.Dequeue();
+            if (!_logged.Registers.ContainsKey(flushed.Text)) yield return flushed;
+        }
+        foreach (var key in logged) yield return key;
+    }
+
+    /// <summary>
+    /// Lists the keys of the database in byte order. If damage ends the scan of the registers, the rest comes from the
+    /// index of changes.
+    /// </summary>
+    private IEnumerable<Key> FlushedKeys()
     {
         string? last = null;
         using var rows = _database.Registers.Keys(KeySpan.All);

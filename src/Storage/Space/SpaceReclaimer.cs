@@ -29,6 +29,7 @@ internal sealed class SpaceReclaimer : IDisposable
     private static readonly TimeSpan PauseWithoutSuccess = TimeSpan.FromSeconds(30);
 
     private readonly RocksDatabase _database;
+    private readonly CommitLog? _log;
     private readonly DiskReserve _reserve;
     private readonly StoreOptions _options;
     private readonly Action _throwIfMoved;
@@ -51,8 +52,11 @@ internal sealed class SpaceReclaimer : IDisposable
     private bool _isDisposed;
 
     /// <param name="throwIfMoved">Called before a flush or compaction, which must not write to another folder.</param>
-    public SpaceReclaimer(RocksDatabase database, DiskReserve reserve, StoreOptions options, Action throwIfMoved)
+    /// <param name="log">The store's log, whose files count toward a quota too.</param>
+    public SpaceReclaimer(
+        RocksDatabase database, DiskReserve reserve, StoreOptions options, Action throwIfMoved, CommitLog? log = null)
     {
+        _log = log;
         _database = database;
         _reserve = reserve;
         _options = options;
@@ -115,14 +119,17 @@ internal sealed class SpaceReclaimer : IDisposable
             {
                 _throwIfMoved();
 
-                // While values are refused, no commit fills the memtables, so their log would never be deleted.
-                if (_reserve.IsOnlyOverQuota && _database.MemoryBytes > SmallestGain) _database.Flush(waits: false);
-                if (_database.HasSnapshots || IsPausing()) return;
-                if (Plan() is not var (share, spare)) return;
-                // A thread of its own: it is blocked for as long as the compaction takes.
+                var emptiesLog = _reserve.IsOnlyOverQuota && _log?.Bytes > SmallestGain;
+                var plan = _database.HasSnapshots || IsPausing() ? null : Plan();
+                if (!emptiesLog && plan is null) return;
+                // A thread of its own: it is blocked for as long as the flush and the compaction take.
                 _running = Task.Factory.StartNew(
-                    () => Run(share, spare), CancellationToken.None, TaskCreationOptions.LongRunning,
-                    TaskScheduler.Default);
+                    () =>
+                    {
+                        if (emptiesLog) EmptyLog();
+                        if (plan is var (share, spare)) Run(share, spare);
+                    },
+                    CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
@@ -183,6 +190,18 @@ internal sealed class SpaceReclaimer : IDisposable
         if (_reserve.IsOnlyOverQuota) return IsWorthwhileWhenShort(Math.Max(superseded, counted));
         if (counted > stored / 2) superseded = Math.Max(superseded, Math.Min(counted, stored));
         return superseded > _reserve.QuotaLeft && IsWorthwhileWhenShort(superseded);
+    }
+
+    private void EmptyLog()
+    {
+        try
+        {
+            _log?.Empty(flushes: true);
+        }
+        catch (StoreException)
+        {
+            // The next commit repairs the log, or reports that the disk has failed.
+        }
     }
 
     private void Run(double share, long spare)

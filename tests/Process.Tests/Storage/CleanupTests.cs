@@ -37,8 +37,11 @@ public sealed class CleanupTests(ITestOutputHelper output) : ClusterTest(output)
             return cluster.ReadyAsync();
         }
 
-        void DeleteLogs() =>
-            Array.ForEach(Directory.GetFiles(cluster.Home, "*.log", SearchOption.AllDirectories), File.Delete);
+        void DeleteLogs()
+        {
+            foreach (var pattern in new[] { "*.log", "*.wal" })
+                Array.ForEach(Directory.GetFiles(cluster.Home, pattern, SearchOption.AllDirectories), File.Delete);
+        }
     }
 
     [UnixFact]
@@ -52,7 +55,7 @@ public sealed class CleanupTests(ITestOutputHelper output) : ClusterTest(output)
         {
             if (i == Keys - 10)
             {
-                var path = Directory.GetFiles(Path.Combine(node.Data, "store"), "*.log").Max()!;
+                var path = Directory.GetFiles(Path.Combine(node.Data, "store"), "*.wal").Min()!;
                 await using var log = new FileStream(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
                 Assert.True(log.Length > 4096);
                 log.SetLength(4096);

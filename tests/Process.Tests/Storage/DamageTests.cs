@@ -1,3 +1,4 @@
+using OrleansKv.TestKit.Stores;
 using Xunit.Abstractions;
 
 namespace OrleansKv.Processes;
@@ -66,7 +67,7 @@ public sealed class DamageTests(ITestOutputHelper output) : ClusterTest(output)
         {
             if (damage == "deleted") File.Delete(log);
             else if (damage == "older") File.WriteAllBytes(log, early[log]);
-            else Flip(log, new FileInfo(log).Length / 2);
+            else Flip(log, Damage.EndOfRecords(log) - 1);
         }
         b.Start();
         await Poll.UntilAsync("B is refused or has no vote", async () => !b.IsRunning || await HasNoVoteAsync(b));
@@ -84,9 +85,8 @@ public sealed class DamageTests(ITestOutputHelper output) : ClusterTest(output)
         await AssertEverythingAsync(cluster, 2);
     }
 
-    /// <summary>RocksDB would never return from this log.</summary>
     [Fact]
-    public async Task A_changed_type_in_a_log_refuses_the_start_in_one_line_and_the_folder_can_be_recovered()
+    public async Task A_missing_log_refuses_the_start_in_one_line_and_the_folder_can_be_recovered()
     {
         await using var cluster = new LocalCluster(hasSilos: false, disk: new { reserveMiB = 64, quotaMiB = 256 });
         await cluster.StartAsync();
@@ -94,16 +94,12 @@ public sealed class DamageTests(ITestOutputHelper output) : ClusterTest(output)
         await WriteAsync(cluster.A, 1);
         await cluster.CaughtUpAsync(b);
         await b.KillAsync(); // a clean stop would empty the log
-        var log = Logs(b).Max()!;
-        var bytes = File.ReadAllBytes(log);
-        var second = 7 + BitConverter.ToUInt16(bytes, 4);
-        Assert.Equal(1, bytes[second + 6]);
-        bytes[second + 6] = 5;
-        File.WriteAllBytes(log, bytes);
+        var log = Logs(b).Max()!; // the segment that has no commits yet
+        File.Delete(log);
 
         Assert.Equal(78, await b.Start().ExitAsync(Poll.Patience));
         var line = Assert.Single(b.Process.Errors);
-        Assert.Contains($"{Path.GetFileName(log)} has an unknown record at {second}", line, StringComparison.Ordinal);
+        Assert.Contains($"{Path.GetFileName(log)} of its write-ahead log is missing", line, StringComparison.Ordinal);
         Assert.Contains("move the folder away", line, StringComparison.Ordinal);
 
         foreach (var node in cluster.AllBut(b)) await node.KillAsync();
@@ -167,12 +163,12 @@ public sealed class DamageTests(ITestOutputHelper output) : ClusterTest(output)
     private static List<string> LinesOfLoss(Node node) => [.. node.Process.Errors.Concat(
         node.Process.Output.Where(line => line.Contains("has no vote", StringComparison.Ordinal)))];
 
-    private static string[] Logs(Node node) => Directory.GetFiles(Path.Combine(node.Data, "store"), "*.log");
+    private static string[] Logs(Node node) => Directory.GetFiles(Path.Combine(node.Data, "store"), "*.wal");
 
     private static void FlipBits(string data, Random random, int flips)
     {
         var files = Directory.GetFiles(Path.Combine(data, "store"))
-            .Where(file => Path.GetExtension(file) is ".sst" or ".blob" or ".log" && new FileInfo(file).Length > 0)
+            .Where(file => Path.GetExtension(file) is ".sst" or ".blob" or ".wal" && new FileInfo(file).Length > 0)
             .Order(StringComparer.Ordinal).ToArray();
         for (; flips > 0; flips--)
         {

@@ -1,13 +1,10 @@
-using System.Runtime.CompilerServices;
-using System.Runtime.InteropServices;
-using System.Text.RegularExpressions;
 using OrleansKv.Consensus;
 
 namespace OrleansKv.Storage.Tests;
 
 /// <summary>
-/// Writes are on disk when they return, according to RocksDB's own statistics. Reopening the store cannot show this,
-/// because the operating system keeps unsynced writes until the power fails.
+/// Every write is in the write-ahead log or in a table file when it returns. <see cref="PowerFailureTests"/> and
+/// <see cref="CrashPointTests"/> show that the log syncs it.
 /// </summary>
 public sealed class SyncTests : IDisposable
 {
@@ -16,7 +13,7 @@ public sealed class SyncTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public void Every_kind_of_commit_syncs_the_log_before_it_returns()
+    public void Every_kind_of_commit_is_in_the_log_when_it_returns()
     {
         var key = Samples.Key(1);
         var disk = Guid.NewGuid();
@@ -37,20 +34,20 @@ public sealed class SyncTests : IDisposable
         using var store = RocksStore.Open(_folder.Path, Samples.A);
         foreach (var (kind, batch) in batches)
         {
-            var before = LogSyncs(store.Database);
+            var before = LoggedCommits(store);
             store.Commit(batch);
-            Assert.True(LogSyncs(store.Database) > before, $"The commit of {kind} was not synced.");
+            Assert.True(LoggedCommits(store) > before, $"The commit of {kind} was not logged.");
         }
     }
 
     /// <remarks>A node that forgot its boot number could reuse a ballot (R1).</remarks>
     [Fact]
-    public void Every_start_syncs_its_boot_number()
+    public void Every_start_logs_its_boot_number()
     {
         for (var start = 0; start < 2; start++)
         {
             using var store = RocksStore.Open(_folder.Path, Samples.A);
-            Assert.Equal(1, LogSyncs(store.Database));
+            Assert.Equal(1, LoggedCommits(store));
         }
     }
 
@@ -66,18 +63,31 @@ public sealed class SyncTests : IDisposable
         Assert.Equal(1, database.RegisterTables().Sum(table => table.Rows));
     }
 
-    /// <summary>How often RocksDB has synced its write-ahead log since the database was opened.</summary>
-    private static int LogSyncs(RocksDatabase database)
+    /// <remarks>The log reuses a segment on the strength of this number.</remarks>
+    [Fact]
+    public void A_commit_counts_as_flushed_only_when_its_flush_has_ended()
     {
-        var text = RocksNative.rocksdb_property_value_cf(
-            HandleOf(database), database.Registers.Handle, "rocksdb.dbstats");
-        var statistics = Marshal.PtrToStringUTF8(text) ?? "";
-        RocksNative.rocksdb_free(text);
-        var syncs = Regex.Match(statistics, @"Cumulative WAL: \d+ writes, (\d+) syncs");
-        Assert.True(syncs.Success, $"RocksDB's statistics have no count of syncs: {statistics}");
-        return int.Parse(syncs.Groups[1].Value);
+        using var store = RocksStore.Open(_folder.Path, Samples.A);
+        for (var round = 1; round <= 3; round++)
+        {
+            var before = store.Log.FlushedCommit;
+            store.Put(Samples.Key(1), Samples.Accepted(round, "v"));
+            store.PauseFlushes();
+            var isStarted = store.Log.TryStartFlush();
+            var meanwhile = (store.Log.FlushedCommit, store.Log.TryStartFlush());
+            store.ResumeFlushes();
+            Assert.Equal((true, (before, false)), (isStarted, meanwhile));
+            store.Log.Flush();
+            Assert.Equal(MetaRow.Load(store.Database).State.Commits, store.Log.FlushedCommit);
+        }
     }
 
-    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_database")]
-    private static extern ref nint HandleOf(RocksDatabase database);
+    /// <summary>The number of commits that a start would replay.</summary>
+    private int LoggedCommits(RocksStore store)
+    {
+        var commits = 0;
+        var folder = new LogFolder(_folder.Path);
+        Assert.Null(LogReplay.Run(folder, store.Identity.DiskId, store.Log.FlushedCommit, _ => commits++));
+        return commits;
+    }
 }

@@ -25,10 +25,17 @@ public sealed class CrashPointTests(ITestOutputHelper output)
     /// <summary>The child: the entry point of this assembly calls it.</summary>
     internal static async Task WorkAsync(string folder, string backup, bool recyclesLogs)
     {
-        var options = Samples.Tiny with { HasSpareLog = recyclesLogs };
-        using (var reader = await BackupReader.OpenAsync(backup, null, Path.GetDirectoryName(backup)!, default))
-        using (var locked = LockedStore.Lock(folder, options))
+        var options = Samples.Tiny with { OldLog = recyclesLogs ? OldLog.Recycled : OldLog.None };
+        if (recyclesLogs)
+        {
+            CreateOldStore(folder);
+        }
+        else
+        {
+            using var reader = await BackupReader.OpenAsync(backup, null, Path.GetDirectoryName(backup)!, default);
+            using var locked = LockedStore.Lock(folder, options);
             locked.Load(Samples.A, reader.Header, reader.Entries());
+        }
         var commits = 0;
         Console.WriteLine("acknowledged 0");
         using (var store = RocksStore.Open(folder, Samples.A, options))
@@ -46,8 +53,10 @@ public sealed class CrashPointTests(ITestOutputHelper output)
             Assert.NotNull(store.Database.Compact(share: 1, spare: long.MaxValue, withChanges: true));
             Commit(store, 100);
         }
-        using (var store = RocksStore.Open(folder, Samples.A, options))
+        using (var store = RocksStore.Open(folder, Samples.A, Samples.Tiny))
         {
+            Commit(store, 100);
+            store.Commit(new() { Level = DiskLevels.WriteAheadLog }); // upgrades the old store
             Commit(store, 40_000);
             store.BeginScrub().Dispose();
             Commit(store, 100);
@@ -60,6 +69,21 @@ public sealed class CrashPointTests(ITestOutputHelper output)
             Console.WriteLine($"acknowledged {commits}");
         }
     }
+
+    /// <summary>Creates a store that uses RocksDB's own log, with the row that a restore would load.</summary>
+    private static void CreateOldStore(string folder) => StoreOpening.Create(folder, Samples.Tiny, (_, writer) =>
+    {
+        var state = CommittedState.Nothing with
+        {
+            Level = DiskLevels.WriteAheadLog - 1,
+            LastChange = 1,
+            Count = 1,
+            Origin = new(Guid.Empty, Rows: 1, Floor: 0),
+        };
+        writer.Load([new StoredRow(Restored, Samples.Accepted(1, "v"), 1)]);
+        writer.LoadMeta(state);
+        return new(StoreOpening.NewIdentity(Samples.A), state);
+    });
 
     private async Task CheckAsync(bool recyclesLogs)
     {

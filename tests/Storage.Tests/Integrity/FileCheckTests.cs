@@ -23,7 +23,7 @@ public sealed class FileCheckTests : IDisposable
             {
                 store.PutAll(Samples.Keys(Keys), ++revision, "before");
                 Assert.False(store.CheckFiles());
-                lose(Logs().Max()!);
+                lose(_folder.Segments[revision % 2]);
                 if (writesMeanwhile) store.PutAll(Samples.Keys(Keys), ++revision, "meanwhile");
                 Assert.True(store.CheckFiles());
                 using var crashed = _folder.Copy();
@@ -36,13 +36,44 @@ public sealed class FileCheckTests : IDisposable
     {
         using var store = Open(_folder);
         store.Flush();
-        File.Delete(Logs().Max()!);
+        File.Delete(Logs()[0]);
         Assert.True(store.CheckFiles());
-        Rotate(Logs().Max()!);
+        Rotate(Logs()[0]);
         store.PutAll(Samples.Keys(Keys), 1, "into the rotated file");
         Assert.True(store.CheckFiles());
         using var crashed = _folder.Copy();
         AssertWhole(crashed, 1);
+    }
+
+    [UnixFact]
+    public void A_cleanup_of_all_log_files_touches_no_data()
+    {
+        for (var revision = 1; revision <= 3; revision++)
+        {
+            using var store = Open(_folder);
+            store.PutAll(Samples.Keys(Keys), revision, "before");
+            Array.ForEach(Directory.GetFiles(_folder.Database, "*.log"), File.Delete);
+            Assert.False(store.CheckFiles());
+            using (var scrub = store.BeginScrub())
+                while (scrub.Step(out _)) Assert.InRange(scrub.Progress, 0, 1);
+            store.PutAll(Samples.Keys(Keys), revision + 10, "after");
+            Assert.False(store.CheckFiles());
+
+            using var crashed = _folder.Copy();
+            using (var salvage = StoreSalvage.Open(crashed.Path)) Assert.Null(salvage.Loss);
+            AssertWhole(crashed, revision + 10);
+        }
+    }
+
+    [Fact]
+    public void A_clean_stop_leaves_no_value_in_the_log()
+    {
+        using (var store = Open(_folder))
+        {
+            for (var revision = 1; revision <= 30; revision++) store.PutAll(Samples.Keys(Keys), revision, "secret");
+            store.FlushForStop();
+        }
+        Assert.All(Logs(), log => Assert.Equal(-1, File.ReadAllBytes(log).AsSpan().IndexOf("secret"u8)));
     }
 
     [UnixFact]
@@ -63,23 +94,24 @@ public sealed class FileCheckTests : IDisposable
         }
     }
 
-    /// <summary>The flush hangs when it opens its new log, which is a named pipe without a reader.</summary>
+    /// <summary>The last check of the files hangs when it opens one, which is a named pipe without a writer.</summary>
     [LinuxFact]
     public async Task A_stop_does_not_wait_for_a_disk_that_hangs()
     {
         var store = Open(_folder);
         store.PutAll(Samples.Keys(Keys), 1, "value");
-        var last = Logs().Max(log => int.Parse(Path.GetFileNameWithoutExtension(log)));
-        string[] pipes = [.. Enumerable.Range(last + 1, 20).Select(n => Path.Combine(_folder.Database, $"{n:d6}.log"))];
-        await ProgramRun.EndAsync(new("mkfifo", pipes));
+        var current = Path.Combine(_folder.Database, "CURRENT");
+        var content = await File.ReadAllBytesAsync(current);
+        File.Delete(current);
+        await ProgramRun.EndAsync(new("mkfifo", [current]));
 
         var hang = await Task.Run(() => store.FlushAndClose(TimeSpan.FromMilliseconds(200))).Soon();
         Assert.Contains("could not be closed", hang?.Message);
         Assert.Contains("in use", Assert.Throws<StoreException>(() => Open(_folder)).Message);
 
-        var readers = pipes.Select(pipe => File.Open(pipe, FileMode.Open, FileAccess.ReadWrite)).ToList();
+        await using var pipe = new FileStream(current, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite, 0);
+        await pipe.WriteAsync(content);
         await Poll.UntilAsync("the store is closed", () => !StoreFolder.IsInPlace(_folder.Path));
-        readers.ForEach(reader => reader.Dispose());
     }
 
     [Theory, InlineData(false), InlineData(true)]
@@ -302,5 +334,5 @@ public sealed class FileCheckTests : IDisposable
 
     private static RocksStore Open(TempFolder folder) => RocksStore.Open(folder.Path, Samples.A, Samples.Tiny);
 
-    private string[] Logs() => Directory.GetFiles(_folder.Database, "*.log");
+    private string[] Logs() => _folder.Segments;
 }

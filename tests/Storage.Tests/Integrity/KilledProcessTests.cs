@@ -28,11 +28,29 @@ public sealed class KilledProcessTests : IDisposable
         }
     }
 
+    [Fact, Tier(2)]
+    public void Kills_across_many_laps_of_the_log_lose_nothing()
+    {
+        var random = new Random(1);
+        for (var kill = 0; kill < Effort.Of(usually: 10, inLongRuns: 200); kill++)
+        {
+            var acknowledged = CommitUntilKilled(lines: random.Next(1, 300));
+
+            // The next child must recover by itself, so a copy is checked.
+            using var copy = _folder.Copy();
+            using var store = RocksStore.Open(copy.Path, Samples.A, Samples.Tiny);
+            Assert.Null(store.Loss);
+            Assert.InRange(store.LastChange, acknowledged, acknowledged + 1);
+            for (var i = Math.Max(1, store.LastChange - Keys + 1); i <= store.LastChange; i++)
+                Assert.Equal(Samples.Accepted(i, $"value {i}"), store.Read(Samples.Key((int)(i % Keys))));
+        }
+    }
+
     /// <summary>The child: the entry point of this assembly calls it.</summary>
     internal static void Commit(string folder)
     {
         using var store = RocksStore.Open(folder, Samples.A, Samples.Tiny);
-        for (var i = 1L; ; i++)
+        for (var i = store.LastChange + 1; ; i++)
         {
             store.Put(Samples.Key((int)(i % Keys)), Samples.Accepted(i, $"value {i}"));
             Console.WriteLine(i);
@@ -49,14 +67,14 @@ public sealed class KilledProcessTests : IDisposable
         };
         using var child = Process.Start(start)!;
         var last = 0L;
+        var read = 0;
         while (child.StandardOutput.ReadLine() is { } line)
         {
-            if (line != (last + 1).ToString(CultureInfo.InvariantCulture)) break; // cut off by the kill
-            last++;
-            if (last == lines) child.Kill(); // SIGKILL; what it wrote before is still read to the end
+            last = long.Parse(line, CultureInfo.InvariantCulture);
+            if (++read == lines) child.Kill(); // SIGKILL; what it wrote before is still read to the end
         }
         child.WaitForExit();
-        Assert.True(last >= lines, "the child ended early");
+        Assert.True(read >= lines, "the child ended early");
         return last;
     }
 }

@@ -88,10 +88,10 @@ public sealed class RotTests(ITestOutputHelper output) : IDisposable
         using var early = _folder.Copy();
         store.PutAll(Samples.Keys(20), 2, "late");
         using var late = _folder.Copy();
-        foreach (var log in Directory.GetFiles(late.Database, "*.log")) File.Delete(log);
+        foreach (var log in late.Segments) File.Delete(log);
         AssertLost(late);
         using var mixed = _folder.Copy();
-        foreach (var log in Directory.GetFiles(early.Database, "*.log"))
+        foreach (var log in early.Segments)
             File.Copy(log, Path.Combine(mixed.Database, Path.GetFileName(log)), overwrite: true);
         AssertLost(mixed);
     }
@@ -117,8 +117,7 @@ public sealed class RotTests(ITestOutputHelper output) : IDisposable
         store.PutAll(Samples.Keys(20), 2, "torn");
         using var torn = _folder.Copy();
         File.Copy(before.Mark, torn.Mark, overwrite: true); // the sync mark is written after the sync
-        var log = Directory.GetFiles(torn.Database, "*.log").MaxBy(file => new FileInfo(file).Length)!;
-        using (var file = File.OpenWrite(log)) file.SetLength(file.Length - 1);
+        Damage.Flip(torn.Segments[0], Damage.EndOfRecords(torn.Segments[0]) - 1, bit: 0);
         using var reopened = RocksStore.Open(torn.Path, Samples.A);
         Assert.Null(reopened.Loss);
         Assert.Equal(20, reopened.LastChange);
@@ -128,12 +127,9 @@ public sealed class RotTests(ITestOutputHelper output) : IDisposable
     [Fact]
     public void Rot_in_a_log_that_is_written_over_an_older_one_is_a_loss()
     {
-        using var store = RocksStore.Open(_folder.Path, Samples.A, Samples.Tiny with { HasSpareLog = true });
-        for (var i = 1; i <= 4; i++)
-        {
-            store.PutAll(Samples.Keys(20), i, "earlier");
-            store.Flush(); // the log is no longer needed
-        }
+        using var store = RocksStore.Open(_folder.Path, Samples.A, Samples.Tiny);
+        for (var i = 1; i <= 25; i++) store.Put(Samples.Key(0), Samples.Accepted(i, "earlier")); // into the third lap
+        store.Flush();
         using var before = _folder.Copy();
         store.PutAll(Samples.Keys(20), 5, "late");
         using var after = _folder.Copy();
@@ -151,14 +147,14 @@ public sealed class RotTests(ITestOutputHelper output) : IDisposable
         Assert.All(Samples.Keys(20), key => Assert.Equal(Samples.Accepted(5, "late"), reopened.Read(key)));
     }
 
-    /// <returns>The log that has other bytes now but is no longer, and where they are.</returns>
+    /// <returns>The segment that has other bytes now but is no longer, and where they are, except padding.</returns>
     private static (string Log, int[] At) Overwritten(TempFolder before, TempFolder after)
     {
-        foreach (var log in Directory.GetFiles(after.Database, "*.log"))
+        foreach (var log in after.Segments)
         {
             var name = Path.GetRelativePath(after.Path, log);
             var (old, now) = (File.ReadAllBytes(before[name]), File.ReadAllBytes(log));
-            int[] at = [.. Enumerable.Range(0, now.Length).Where(i => i >= old.Length || old[i] != now[i])];
+            int[] at = [.. Enumerable.Range(0, now.Length).Where(i => old[i] != now[i] && now[i] != 0)];
             if (at.Length == 0) continue;
             Assert.Equal(old.Length, now.Length);
             return (name, at);

@@ -16,7 +16,7 @@ public sealed class TruncationTests : IDisposable
         for (var i = 0; i < 5; i++) Commit(10_000);
     }
 
-    private string Log => _store.Database.FindCurrentLog()!;
+    private string Log => _folder.Segments[0];
 
     private string Manifest =>
         Path.Combine(_folder.Database, File.ReadAllText(Path.Combine(_folder.Database, "CURRENT")).Trim());
@@ -53,9 +53,9 @@ public sealed class TruncationTests : IDisposable
     public void An_idle_store_notices_the_loss_of_its_last_commit(bool isAtRecordBoundary)
     {
         Assert.False(_store.CheckFiles());
-        var before = new FileInfo(Log).Length;
+        var before = SegmentFormat.WholePages(Damage.EndOfRecords(Log));
         Commit();
-        Truncate(Log, isAtRecordBoundary ? before : -1);
+        Truncate(Log, isAtRecordBoundary ? before : Damage.EndOfRecords(Log) - 1);
         AssertReportedOnce();
         AssertSurvivesCrash();
     }
@@ -74,7 +74,7 @@ public sealed class TruncationTests : IDisposable
         AssertReportedOnce();
     }
 
-    /// <summary>A large commit takes several writes, and a truncation between them spares both of its ends.</summary>
+    /// <summary>Another program has written into the file, and has spared the end of the last commit.</summary>
     [UnixFact]
     public void A_hole_inside_a_commit_is_found_by_the_next_check()
     {
@@ -82,25 +82,23 @@ public sealed class TruncationTests : IDisposable
         Commit(3 * Block);
         using (var log = OpenToWrite(Log))
         {
-            log.Seek(-2 * Block, SeekOrigin.End);
+            log.Position = Damage.EndOfRecords(Log) - (2 * Block);
             log.Write(new byte[100]);
         }
         AssertReportedOnce();
         AssertSurvivesCrash();
     }
 
-    /// <summary>A start stops replaying at the hole, so the next log is of no use until the flush has ended.</summary>
+    /// <summary>Until the flush has ended, only memory has the commits that the log has lost.</summary>
     [UnixFact]
-    public async Task A_commit_after_the_rotation_of_a_truncated_log_waits_for_its_flush()
+    public async Task A_commit_after_a_truncation_waits_for_the_flush_of_the_lost_ones()
     {
         Truncate(Log, 4096);
         _store.PauseFlushes();
-        _store.Database.Flush(waits: false);
-        var next = Log;
         var committing = Task.Run(() => Commit());
         try
         {
-            await Poll.UntilAsync("the store rotates its log again", () => committing.IsCompleted || Log != next);
+            await Poll.UntilAsync("the flush begins", () => committing.IsCompleted || !_store.Database.IsFlushed);
             Assert.False(committing.IsCompleted);
         }
         finally
@@ -112,10 +110,10 @@ public sealed class TruncationTests : IDisposable
         AssertReportedOnce();
     }
 
-    [UnixTheory, InlineData(0), InlineData(-1)]
+    [UnixTheory, InlineData(0), InlineData(SegmentFormat.Page + Lap.Bytes - 4)]
     public void A_log_that_is_truncated_before_its_first_commit_is_replaced(int length)
     {
-        _store.Flush();
+        _store.Log.Empty(flushes: true);
         Truncate(Log, length);
         Commit();
         AssertSurvivesCrash();
@@ -150,36 +148,32 @@ public sealed class TruncationTests : IDisposable
         AssertSurvivesCrash();
     }
 
-    [UnixFact]
-    public void Closing_rewrites_a_manifest_that_was_truncated_after_the_last_check()
+    [UnixTheory, InlineData(0), InlineData(60), InlineData(100)]
+    public void Closing_rewrites_a_manifest_that_was_truncated_after_the_last_check(int length)
     {
-        Truncate(Manifest, 100);
+        Truncate(Manifest, length);
         _store.Flush();
         _store.Dispose();
         AssertSurvivesCrash();
     }
 
-    /// <summary>Records are split and padded at the end of a block, depending on how many bytes are left.</summary>
-    [Fact]
-    public void A_commit_may_end_anywhere_in_a_block_without_a_false_alarm()
+    /// <summary>A record is padded to whole pages, and one above 64 KiB is written in up to three parts.</summary>
+    [Theory, InlineData(SegmentFormat.Page), InlineData(2 * Block), InlineData(3 * Block)]
+    public void A_commit_may_end_anywhere_in_a_page_without_a_false_alarm(int boundary)
     {
-        var log = Log;
         var ends = new HashSet<long>();
-        for (var left = -10; left <= 10; left++)
+        var start = SegmentFormat.WholePages(Damage.EndOfRecords(Log));
+        Commit(boundary);
+        var overhead = (int)(Damage.EndOfRecords(Log) - start) - boundary;
+        for (var beyond = -10; beyond <= 10; beyond++)
         {
-            // Begin a new block, and measure how much a commit adds to its value.
-            Commit(Block - (int)(new FileInfo(log).Length % Block));
-            var before = new FileInfo(log).Length;
-            Commit(20_000);
-            var overhead = (int)(new FileInfo(log).Length - before) - 20_000;
-            Commit(Block - (int)(new FileInfo(log).Length % Block) - overhead - left);
-            ends.Add((Block - (new FileInfo(log).Length % Block)) % Block);
+            Commit(boundary - overhead + beyond);
+            ends.Add(Damage.EndOfRecords(Log) % SegmentFormat.Page);
             Assert.False(_store.CheckFiles());
-            Commit();
         }
-        Assert.False(_store.CheckFiles());
-        Assert.Equal(log, Log);
-        Assert.Superset(new HashSet<long> { 0, 1, 6, 7, 8 }, ends);
+        Assert.Contains(ends, end => end is > 0 and < 8);
+        Assert.Contains(ends, end => end > SegmentFormat.Page - 8);
+        AssertSurvivesCrash();
     }
 
     [Fact, Tier(2)]

@@ -17,9 +17,9 @@ public sealed class BrokenStoreTests : IDisposable
         var committed = 0;
         using (var store = RocksStore.Open(_folder.Path, Samples.A, Samples.Tiny))
         {
-            // A folder has the name of the next log, whatever its number.
-            var obstacles = Enumerable.Range(1, 99).Select(number => Path.Combine(_folder.Database, $"{number:d6}.log"))
-                .Where(log => !File.Exists(log)).Select(Directory.CreateDirectory).ToList();
+            // A folder has the name of the next table file, whatever its number.
+            var obstacles = Enumerable.Range(1, 99).Select(number => Path.Combine(_folder.Database, $"{number:d6}.sst"))
+                .Where(table => !File.Exists(table)).Select(Directory.CreateDirectory).ToList();
             var failed = Assert.Throws<StoreException>(() =>
             {
                 for (; committed < 10_000; committed++) store.Put(Samples.Key(committed), Large(committed));

@@ -78,6 +78,54 @@ public sealed class SalvageTests(ITestOutputHelper output) : IDisposable
         Assert.Equal(files, Directory.GetFiles(_folder.Path, "*", SearchOption.AllDirectories));
     }
 
+    [Theory, InlineData(false), InlineData(true)]
+    public void The_commits_of_the_log_replace_the_flushed_rows(bool sweeps)
+    {
+        using (var store = RocksStore.Open(_folder.Path, Samples.A))
+        {
+            foreach (var i in new[] { 1, 3, 5, 7 }) store.Put(Samples.Key(i), Samples.Accepted(1, "flushed"));
+            store.Flush();
+            store.Put(Samples.Key(2), Samples.Accepted(2, "logged"));
+            if (sweeps) store.Commit(new() { Survivors = [Samples.Key(3), Samples.Key(5), Samples.Key(7)] });
+            foreach (var i in new[] { 0, 3, 4, 8 }) store.Put(Samples.Key(i), Samples.Accepted(2, "logged"));
+            store.Put(Samples.Key(5), null);
+        }
+
+        using var salvage = StoreSalvage.Open(_folder.Path);
+        (int Key, long Revision)[] expected = [(0, 2), (1, 1), (2, 2), (3, 2), (4, 2), (7, 1), (8, 2)];
+        Assert.Equal(
+            expected.Where(row => !sweeps || row.Key is not (1 or 2)).Select(
+                row => (Samples.Key(row.Key), row.Revision)),
+            salvage.Entries().Select(found => (found.Key, found.Value.Revision)));
+        Assert.Equal((null, 0), (salvage.Loss, salvage.Unreadable));
+    }
+
+    /// <summary>After a power failure the sync mark may be too old to show the loss.</summary>
+    [Fact]
+    public void The_commits_behind_a_damaged_one_are_recovered_before_and_after_a_start()
+    {
+        using (var store = RocksStore.Open(_folder.Path, Samples.A))
+        {
+            File.Copy(_folder.Mark, _folder["older mark"]);
+            store.Put(Samples.Key(0), Samples.Accepted(1, "damaged"));
+            var end = Damage.EndOfRecords(_folder.Segments[0]);
+            store.Put(Samples.Key(1), Samples.Accepted(1, "later"));
+            Damage.Flip(_folder.Segments[0], end - 1, bit: 0);
+        }
+        File.Move(_folder["older mark"], _folder.Mark, overwrite: true);
+
+        for (var start = 0; start < 2; start++)
+        {
+            using (var salvage = StoreSalvage.Open(_folder.Path))
+            {
+                Assert.Contains("are missing", salvage.Loss, StringComparison.Ordinal);
+                Assert.Equal(Samples.Key(1), Assert.Single(salvage.Entries()).Key);
+            }
+            using var store = RocksStore.Open(_folder.Path, Samples.A);
+            Assert.Contains("are missing", store.Loss, StringComparison.Ordinal);
+        }
+    }
+
     [Fact]
     public void A_folder_that_a_node_uses_is_refused_and_so_is_one_without_a_store()
     {

@@ -108,9 +108,8 @@ public class DiskReserveTests
         long disk, long memtables, long logs, long level)
     {
         var options = StoreOptions.Default.ScaledTo(disk * MiB);
-        Assert.Equal(
-            (memtables * MiB, logs * MiB, level * MiB),
-            (options.MemtableBytes, options.LogBytes, options.LevelBytes));
+        Assert.Equal((memtables * MiB, level * MiB), (options.MemtableBytes, options.LevelBytes));
+        Assert.InRange(2 * options.LogSegmentBytes, 1, logs * MiB);
     }
 
     [Fact]

@@ -36,7 +36,7 @@ public sealed class SpaceTests : IDisposable
     [Fact]
     public async Task Overwriting_large_values_takes_a_bounded_space()
     {
-        using var store = RocksStore.Open(_folder.Path, Samples.A, new() { MemtableBytes = MiB, LogBytes = 2 * MiB });
+        using var store = RocksStore.Open(_folder.Path, Samples.A, new() { MemtableBytes = MiB });
         for (var i = 0; i < 1500; i++) store.Put(Samples.Key(i % 10), Large(i));
         await Poll.UntilAsync("the space is returned", () => store.DiskBytes < 90 * MiB);
         for (var i = 1490; i < 1500; i++) Assert.Equal(Large(i), store.Read(Samples.Key(i % 10)));

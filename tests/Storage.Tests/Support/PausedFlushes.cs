@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 
 namespace OrleansKv.Storage.Tests;
 
-/// <summary>Holds RocksDB's background work, so that a store needs two write-ahead logs for a while.</summary>
+/// <summary>Holds RocksDB's background work, so that a flush stays in progress.</summary>
 internal static class PausedFlushes
 {
     public static void PauseFlushes(this RocksStore store) => rocksdb_pause_background_work(HandleOf(store.Database));

@@ -27,6 +27,15 @@ public static class Damage
         stream.WriteByte(flipped);
     }
 
+    /// <summary>The offset after the last record of a log segment that is in its first lap.</summary>
+    public static long EndOfRecords(string segment)
+    {
+        using var file = new FileStream(segment, FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
+        var bytes = new byte[file.Length];
+        file.ReadExactly(bytes);
+        return bytes.AsSpan().LastIndexOfAnyExcept((byte)0) + 1;
+    }
+
     /// <summary>An open store may delete the file meanwhile: then it is another one's turn.</summary>
     public static string Any(Random random, TempFolder folder)
     {

@@ -16,7 +16,6 @@ internal static class Samples
         BallotFingerprints = 16, // so that keys share a bucket
         BlockCacheBytes = 64 * 1024,
         MemtableBytes = 64 * 1024,
-        LogBytes = 128 * 1024,
         BlobBytes = 128,
     };
 

@@ -11,6 +11,9 @@ public static class StoreFiles
 
         public string Mark => folder[SyncMark.FileName];
 
+        /// <summary>The two files of the write-ahead log. A store begins with the first.</summary>
+        public string[] Segments => [.. SegmentFormat.Names.Select(name => Path.Combine(folder.Database, name))];
+
         /// <summary>The files that hold data: all but locks and the log of messages.</summary>
         public string[] DataFiles() => [.. Directory
             .GetFiles(folder.Path, "*", SearchOption.AllDirectories)

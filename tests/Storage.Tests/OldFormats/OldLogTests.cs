@@ -4,15 +4,53 @@ using OrleansKv.Storage;
 namespace OrleansKv.Storage.Tests;
 
 /// <summary>
-/// The write-ahead logs of a store, plain and written over an older one, after a crash and with changed bytes.
+/// RocksDB's own logs, as releases before 2.0 left them after a crash: plain or recycled, and with changed bytes.
 /// </summary>
-public sealed class LogTests : IDisposable
+public sealed class OldLogTests : IDisposable
 {
     private const int Keys = 12;
 
     private readonly TempFolder _folder = new();
 
+    public OldLogTests() =>
+        StoreOpening.CreateEmpty(_folder.Path, Samples.A, Samples.Tiny, DiskLevels.WriteAheadLog - 1);
+
     public void Dispose() => _folder.Dispose();
+
+    [Theory, InlineData(false), InlineData(true)]
+    public void A_store_that_has_lost_a_log_with_commits_is_refused_unchanged(bool hasLostPower)
+    {
+        using (var store = Open(_folder, isRecycled: false))
+        {
+            store.PutAll(Samples.Keys(Keys), 1, "flushed");
+            store.Flush();
+            File.Copy(_folder.Mark, _folder["older mark"]);
+            store.PutAll(Samples.Keys(Keys), 2, "only in the log");
+        }
+        if (hasLostPower) File.Copy(_folder["older mark"], _folder.Mark, overwrite: true);
+        Array.ForEach(Directory.GetFiles(_folder.Database, "*.log"), File.Delete);
+        var before = _folder.Content();
+
+        Assert.True(Assert.Throws<StoreException>(() => Open(_folder, isRecycled: false)).IsDamage);
+        using (var salvage = StoreSalvage.Open(_folder.Path)) Assert.NotNull(salvage.Loss);
+        Assert.Equal(before, _folder.Content());
+    }
+
+    /// <summary>Until then the older release must be able to run on the folder again (rule R146).</summary>
+    [Fact]
+    public void The_new_log_is_used_only_from_the_commit_that_enters_level_6()
+    {
+        using var store = RocksStore.Open(_folder.Path, Samples.A);
+        store.PutAll(Samples.Keys(Keys), 1, "old");
+        Assert.DoesNotContain(_folder.Segments, File.Exists);
+        store.Commit(new() { Level = DiskLevels.WriteAheadLog });
+        for (var i = 0; i < Keys; i++) store.Put(Samples.Key(i), Samples.Accepted(100 + i, "newest"));
+
+        using var crashed = _folder.Copy();
+        Array.ForEach(Directory.GetFiles(crashed.Database, "*.log"), File.Delete);
+        Assert.False(IsNoticed(crashed, isRecycled: false));
+        AssertNewest(crashed, isRecycled: false, "the commits of the new log");
+    }
 
     /// <summary>Types of a recycled log, in the second record: the first says which kind of log it is.</summary>
     [Theory]
@@ -141,7 +179,7 @@ public sealed class LogTests : IDisposable
     public void A_recovery_finds_the_keys_after_a_clear_whose_own_commit_is_damaged()
     {
         long endOfClear;
-        using (var store = RocksStore.Open(_folder.Path, Samples.A))
+        using (var store = RocksStore.Open(_folder.Path, Samples.A, new() { OldLog = OldLog.Plain }))
         {
             store.Put(Samples.Key(0), Samples.Accepted(1, "cleared"));
             store.Commit(new() { State = new(2, default) });
@@ -204,7 +242,7 @@ public sealed class LogTests : IDisposable
     }
 
     private static RocksStore Open(TempFolder folder, bool isRecycled) => RocksStore.Open(
-        folder.Path, Samples.A, Samples.Tiny with { HasSpareLog = isRecycled });
+        folder.Path, Samples.A, Samples.Tiny with { OldLog = isRecycled ? OldLog.Recycled : OldLog.Plain });
 
     private static string NewestLog(TempFolder folder) => Directory.GetFiles(folder.Database, "*.log").Max()!;
 
