@@ -87,6 +87,9 @@ internal sealed record Options
     /// <summary>The clients through which "service" calls this store.</summary>
     public IReadOnlyList<string> Via { get; init; } = [Contender.Orleans, Contender.Http];
 
+    /// <summary>The size of the values that "service" writes.</summary>
+    public int ValueBytes { get; init; } = Load.Workload.DefaultValueBytes;
+
     public long Keys { get; init; } = 1_000;
 
     /// <summary>Keys of "million" and "start".</summary>
@@ -151,6 +154,7 @@ internal sealed record Options
         "--seconds" => this with { Seconds = Number(word, rest) },
         "--warm" => this with { WarmSeconds = Number(word, rest) },
         "--keys" => this with { Keys = Number(word, rest) },
+        "--value-bytes" => this with { ValueBytes = Number(word, rest) },
         "--many-keys" => this with { ManyKeys = Number(word, rest) },
         "--put-rate" => this with { PutRate = Number(word, rest) },
         "--get-rate" => this with { GetRate = Number(word, rest) },

@@ -57,7 +57,8 @@ internal static class MachineFacts
         select line;
 
     private static string Load(Options options) =>
-        $"{options.Rounds} rounds of {options.Seconds} s, {options.Keys} keys, values of 100 bytes, nodes of "
+        $"{options.Rounds} rounds of {options.Seconds} s, {options.Keys} keys, "
+        + $"values of {options.ValueBytes} bytes, nodes of "
         + $"the store {(options.IsWithoutSilos ? "without" : "with")} silos";
 
     private static string Processor() => Field("/proc/cpuinfo", "model name", ':') ?? "processor";

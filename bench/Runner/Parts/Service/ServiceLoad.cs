@@ -30,13 +30,13 @@ internal sealed record ServiceLoad(string Kind, int Callers)
     public static long StoredKeys(Options options) => Math.Max(options.Keys, options.ManyKeys / 50);
 
     /// <param name="series">The number of earlier series on the same cluster. Each inserts its own keys.</param>
-    public Workload Workload(Options options, int series) => Kind switch
+    public Workload Workload(Options options, int series) => (Kind switch
     {
         Puts => Load.Workload.Puts(options.Keys),
         Gets => Load.Workload.Gets(options.Keys),
         NewKeys => Load.Workload.NewKeys((series + 1) * NewKeysPerSeries),
         _ => Load.Workload.Puts(StoredKeys(options)),
-    };
+    }) with { ValueBytes = options.ValueBytes };
 
     /// <returns>Null if each call concerns a single key.</returns>
     public TransactionKeys? TransactionKeys(Options options) => Kind switch
