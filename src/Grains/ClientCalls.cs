@@ -37,10 +37,16 @@ internal static class ClientCalls
             : HistoryRead.From(read.OrThrow(nameof(key)));
     }
 
+    public static Task<KeyWrite> ChangeAsync(
+        StoreEngine engine, Caller caller, string key, KeyChange change, CancellationToken cancellation) =>
+        ChangeAsync(engine, caller, key, change, StoreContext.Trace, cancellation);
+
+    /// <param name="trace">The client's span. In a shared message, each change has its own.</param>
     public static async Task<KeyWrite> ChangeAsync(
-        StoreEngine engine, Caller caller, string key, KeyChange change, CancellationToken cancellation)
+        StoreEngine engine, Caller caller, string key, KeyChange change, ActivityContext trace,
+        CancellationToken cancellation)
     {
-        using var span = Trace();
+        using var span = NodeTraces.EnterGateway(nameof(ChangeAsync), trace);
         ArgumentNullException.ThrowIfNull(change);
         var valid = change.ToChange();
         var named = KeyOf(engine, key, valid.IsDelete);

@@ -12,8 +12,10 @@ namespace OrleansKv.Grains;
 [StatelessWorker(1), Reentrant]
 [GrainDirectory(ComputedDirectory.Name)]
 [GrainType("orleanskv-store")] // see NodeGrainTypes
-internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, IClusterView view)
-    : Grain, IStoreGrain, ITransactionGrain, IIncomingGrainCallFilter
+internal sealed class StoreGrain(
+    StoreEngine engine, WatchPages watches, SharedReplies replies, IClusterView view,
+    ISharedChangeFilter? filter = null)
+    : Grain, IStoreGrain, ITransactionGrain, ISharedChangeGrain, IIncomingGrainCallFilter
 {
     /// <summary>The client of the call that has just begun. A method must read it before its first await.</summary>
     private Caller Client { get; set; } = ClientCalls.Client;
@@ -45,6 +47,17 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
 
     public Task<KeyWrite> ChangeAsync(string key, KeyChange change, CancellationToken cancellationToken) =>
         ClientCalls.ChangeAsync(engine, Client, key, change, cancellationToken);
+
+    public Task<SharedReply> ChangeEachAsync(SharedChange[] changes)
+    {
+        if (changes is not { Length: > 0 and <= SharedChange.MaxPerMessage })
+            throw new ArgumentException(
+                $"A message must have 1 to {SharedChange.MaxPerMessage} changes.", nameof(changes));
+        var caller = Client;
+        return replies.ReplyAsync([.. changes.Select((change, index) => RunSharedAsync(caller, change, index))]);
+    }
+
+    public Task<SharedReply> CollectAsync(Guid ticket) => replies.CollectAsync(ticket);
 
     public async Task<KeyWrite> PushAsync(string prefix, KeyChange put, CancellationToken cancellationToken)
     {
@@ -140,6 +153,27 @@ internal sealed class StoreGrain(StoreEngine engine, WatchPages watches, ICluste
 #pragma warning disable RS0030 // the task has ended
         return start.Result;
 #pragma warning restore RS0030
+    }
+
+    /// <summary>
+    /// Runs one change of a shared message, and turns its exception into a result. It needs no cancellation token,
+    /// because it starts on arrival, and the engine never stops a change that it has admitted.
+    /// </summary>
+    private async Task<SharedResult> RunSharedAsync(Caller caller, SharedChange shared, int index)
+    {
+        try
+        {
+            return new(index, await (filter?.InvokeAsync(shared.Key, shared.Change, ServeAsync) ?? ServeAsync()));
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // A derived exception is not about the arguments, but an error inside the store.
+            return new(index, null, e.Message, IsInvalid: e.GetType() == typeof(ArgumentException));
+        }
+
+        Task<KeyWrite> ServeAsync() => ClientCalls.ChangeAsync(
+            engine, caller, shared.Key, shared.Change, StoreContext.ParseTrace(shared.TraceParent, shared.TraceState),
+            CancellationToken.None);
     }
 
     private Key KeyOf(string key) => ClientCalls.KeyOf(engine, key, mustExist: true);

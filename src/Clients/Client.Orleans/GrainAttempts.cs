@@ -17,12 +17,20 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
     private static readonly AsyncLocal<bool> IsInAttempt = new();
 
     private readonly ConcurrentDictionary<int, IStoreGrain> _routes = new();
+    private readonly ConcurrentDictionary<IStoreGrain, SharedChanges> _changes = new();
     private IStoreGrain? _store;
 
     /// <summary>
     /// Whether this class is making the current grain call, so the call filter must not add its own retries.
     /// </summary>
     public static bool IsAttempt => IsInAttempt.Value;
+
+    /// <summary>
+    /// Schedules the sending of queued changes. It goes behind all work that is already waiting for the thread pool,
+    /// because that work may add changes to the same message.
+    /// </summary>
+    public Action<IThreadPoolWorkItem> Schedule { get; init; } =
+        static send => ThreadPool.UnsafeQueueUserWorkItem(send, preferLocal: false);
 
     private OwnerRoutes Owners => field ??= new(gateways.Route, StatusAtAsync, time);
 
@@ -78,7 +86,7 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
     public Task<Attempt<WriteResult>> ChangeAsync(
         string key, KeyChange change, TimeSpan maxWait, CancellationToken cancellation) =>
         TryAsync<KeyWrite, WriteResult>(
-            (store, stop) => store.ChangeAsync(key, change, stop), write => Classify(change, write), maxWait,
+            (store, stop) => ChangesOf(store).ChangeAsync(key, change, stop), write => Classify(change, write), maxWait,
             cancellation, via: change.Deadline == 0 ? RouteToOwner(key, maxWait) : null,
             leavesOpen: change.Condition == (byte)ConditionKind.Revision ? LeavesRevisionOpen : LeavesOpen);
 
@@ -236,14 +244,24 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
             if (isSent && lost.IsCancellationRequested) return LostWithGateway<TResult>();
             var reason = stop.IsCancellationRequested ? $"no answer within {maxWait.TotalSeconds:0.#} s" : e.Message;
             if (!isSent) return Attempt<TResult>.NotServed(reason, isOverloaded: false);
+            var cause = e is LostResultException ? e.InnerException : e;
             return new Attempt<TResult>.Lost(reason)
             {
-                IsOfGateway = e is OrleansMessageRejectionException or ConnectionFailedException,
+                IsOfGateway = cause is OrleansMessageRejectionException or ConnectionFailedException,
             };
         }
     }
 
     private static void Cancel(object? source) => ((CancellationTokenSource)source!).Cancel();
+
+    private SharedChanges ChangesOf(IStoreGrain store) =>
+        _changes.GetOrAdd(store, static (grain, self) => new(grain, self.EnterSharedAttempt, self.Schedule), this);
+
+    private void EnterSharedAttempt()
+    {
+        IsInAttempt.Value = true;
+        StoreContext.Replace(gateways.DataId);
+    }
 
     private int? RouteToOwner(string key, TimeSpan maxWait) => maxWait > Failover ? Owners.ForChange(key) : null;
 

@@ -59,8 +59,9 @@ internal sealed class GrainRetries(IServiceProvider services) : IOutgoingGrainCa
     public async Task Invoke(IOutgoingGrainCallContext context)
     {
         // An attempt has set its context. Orleans' own calls, such as the one that cancels another, have not.
-        if (_isOfStore && !(GrainAttempts.IsAttempt && context.Grain is IStoreGrain or ITransactionGrain))
-            StoreContext.Replace(dataId: null);
+        var isOfAttempt = GrainAttempts.IsAttempt
+            && context.Grain is IStoreGrain or ITransactionGrain or ISharedChangeGrain;
+        if (_isOfStore && !isOfAttempt) StoreContext.Replace(dataId: null);
         var handled = context.Grain switch
         {
             IKeyGrain or IStoreGrain => GrainAttempts.IsAttempt ? null : RetryAsync(context),

@@ -12,13 +12,15 @@ internal static class StoreContext
     private const string State = "tracestate";
 
     /// <summary>The trace of the call that this grain is serving; the default if it has none.</summary>
-    public static ActivityContext Trace => ActivityContext.TryParse(
-        RequestContext.Get(Parent) as string, RequestContext.Get(State) as string, isRemote: true, out var trace)
-        ? trace
-        : default;
+    public static ActivityContext Trace =>
+        ParseTrace(RequestContext.Get(Parent) as string, RequestContext.Get(State) as string);
 
     /// <summary>The id of the data that the client of this call expects (rule R177); null if it names none.</summary>
     public static Guid? DataId => RequestContext.Get(DataIdHeader.Name) as Guid?;
+
+    /// <summary>Parses a client's W3C trace headers; returns the default if they are absent or invalid.</summary>
+    public static ActivityContext ParseTrace(string? parent, string? state) =>
+        ActivityContext.TryParse(parent, state, isRemote: true, out var trace) ? trace : default;
 
     /// <summary>
     /// Creates the exception by which a node rejects a call because of its data id. Every Orleans client can

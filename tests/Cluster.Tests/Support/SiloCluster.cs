@@ -122,6 +122,9 @@ public sealed class SiloCluster : IAsyncLifetime
             if (call is { Grain: IStoreGrain, MethodName: nameof(IStoreGrain.ChangeAsync) }
                 && call.Request.GetArgument(0) is string key)
                 Gateways[key] = node.Id;
+            if (call.Request.GetArgumentCount() > 0 && call.Request.GetArgument(0) is SharedChange[] shared)
+                foreach (var one in shared)
+                    Gateways[one.Key] = node.Id;
             if (call.Request.GetArgumentCount() > 0 && call.Request.GetArgument(0) is TransactionCall transaction)
                 foreach (var step in transaction.Then.Where(one => one.Change is not null))
                     Gateways[step.Key] = node.Id;

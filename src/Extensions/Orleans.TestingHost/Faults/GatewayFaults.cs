@@ -3,7 +3,7 @@ using OrleansKv.Grains;
 namespace OrleansKv.TestingHost.Faults;
 
 /// <summary>Passes the writes that arrive at a node's gateway through the <see cref="WriteFaults"/>.</summary>
-internal sealed class GatewayFaults(WriteFaults faults) : IIncomingGrainCallFilter
+internal sealed class GatewayFaults(WriteFaults faults) : IIncomingGrainCallFilter, ISharedChangeFilter
 {
     public async Task Invoke(IIncomingGrainCallContext context)
     {
@@ -12,7 +12,23 @@ internal sealed class GatewayFaults(WriteFaults faults) : IIncomingGrainCallFilt
             await context.Invoke();
             return;
         }
-        var delivery = await faults.RunAsync(write, () => ServeAsync(context, write));
+        ThrowIfFaulted(await faults.RunAsync(write, () => ServeAsync(context, write)));
+    }
+
+    public async Task<KeyWrite> InvokeAsync(string key, KeyChange change, Func<Task<KeyWrite>> serve)
+    {
+        KeyWrite? result = null;
+        ThrowIfFaulted(await faults.RunAsync(WriteOf(key, change), async () =>
+        {
+            result = await serve();
+            string[] changed = result.Kind == WriteKind.Committed ? [key] : [];
+            return new(changed, changed);
+        }));
+        return result!;
+    }
+
+    private static void ThrowIfFaulted(Delivery delivery)
+    {
         // The client gets the exception that it would get without an answer, only sooner.
         if (delivery == Delivery.Nothing) throw new TimeoutException("The test has dropped the answer.");
         if (delivery == Delivery.Refusal) throw new ArgumentException(WriteFaults.RefusalText);

@@ -84,7 +84,9 @@ internal sealed class TestSilos(ILoggerFactory logs) : IStoreSilos, IAsyncDispos
             o.GatewayPort = IPEndPoint.Parse(node.Address.Gateway!).Port;
         });
         silo.AddOrleansKvGrains(node.Host, node.Engine, node.View, this);
-        silo.AddIncomingGrainCallFilter(new GatewayFaults(node.Faults));
+        var faults = new GatewayFaults(node.Faults);
+        silo.AddIncomingGrainCallFilter(faults);
+        silo.Services.AddSingleton<ISharedChangeFilter>(faults);
         Configure?.Invoke(node, silo);
     }
 }
