@@ -50,7 +50,7 @@ internal static class GrainsHosting
             new ActiveNodes(
                 services.GetRequiredService<IClusterMembershipService>(), host.Self,
                 services.GetRequiredService<ILocalSiloDetails>(), store));
-        silo.Services.AddSingleton(new SharedReplies(engine.Time));
+        silo.Services.AddSingleton(new SharedReplies(engine.Time, new ShortDelay().WaitAsync));
         silo.Services.AddSingleton<WatchPages>();
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
             services => services.GetRequiredService<WatchPages>());

@@ -4,7 +4,11 @@ namespace OrleansKv.Grains;
 /// Builds the replies to messages that several changes share. A reply does not wait for a slow change, such as one of a
 /// locked key. It carries a ticket instead, with which the client collects the remaining results.
 /// </summary>
-internal sealed class SharedReplies(TimeProvider time)
+/// <param name="linger">
+/// The delay for which a result waits for the others of its message. They usually end in the same commit or the next
+/// one, and each additional reply costs two messages.
+/// </param>
+internal sealed class SharedReplies(TimeProvider time, Func<Task> linger)
 {
     /// <summary>
     /// The most tickets that a node keeps. A client uses its ticket within a round trip, so only clients that are gone
@@ -12,25 +16,19 @@ internal sealed class SharedReplies(TimeProvider time)
     /// </summary>
     public const int MaxTickets = 1024;
 
-    /// <summary>
-    /// How long a result waits for the others of its message. They usually end in the same commit or the next one, and
-    /// each additional reply costs two messages.
-    /// </summary>
-    public static readonly TimeSpan Linger = TimeSpan.FromMilliseconds(1);
-
     /// <summary>How long an unused ticket is kept. By default, its client's attempts have timed out by then.</summary>
     public static readonly TimeSpan TicketLife = TimeSpan.FromSeconds(10);
 
     /// <summary>The results that each ticket stands for. Also the lock for itself.</summary>
     private readonly Dictionary<Guid, (List<Task<SharedResult>> Changes, ITimer Expiry)> _tickets = [];
 
-    /// <summary>Waits for the first result, and then at most <see cref="Linger"/> for the others.</summary>
+    /// <summary>Waits for the first result, and then briefly for the others.</summary>
     /// <param name="changes">At least one. These tasks never fail: an error is a result.</param>
     public async Task<SharedReply> ReplyAsync(List<Task<SharedResult>> changes)
     {
         var all = Task.WhenAll(changes);
         await Task.WhenAny(changes);
-        if (!all.IsCompleted) await LingerAsync(all);
+        if (!all.IsCompleted) await Task.WhenAny(all, linger());
         if (all.IsCompleted) return new(await all, null);
 
         List<SharedResult> ready = [];
@@ -46,15 +44,6 @@ internal sealed class SharedReplies(TimeProvider time)
     /// <inheritdoc cref="ISharedChangeGrain.CollectAsync"/>
     public Task<SharedReply> CollectAsync(Guid ticket) =>
         ReplyAsync(Remove(ticket) ?? throw new InvalidOperationException("The node no longer has the result."));
-
-    /// <summary>Waits without <c>WaitAsync</c>, whose timeout would create an exception with a stack trace.</summary>
-    private async Task LingerAsync(Task all)
-    {
-        var elapsed = new TaskCompletionSource();
-        using var timer = time.CreateTimer(
-            static source => ((TaskCompletionSource)source!).SetResult(), elapsed, Linger, Timeout.InfiniteTimeSpan);
-        await Task.WhenAny(all, elapsed.Task);
-    }
 
     /// <returns>The new ticket; null if the node has too many.</returns>
     private Guid? TryKeep(List<Task<SharedResult>> changes)
