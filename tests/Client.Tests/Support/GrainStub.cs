@@ -14,11 +14,15 @@ public class GrainStub : DispatchProxy, IGrainBase
     public IGrainContext GrainContext =>
         Stub.Of<IGrainContext>(_ => new Reference(Stub.Of<IGrainReferenceRuntime>(_ => _second!)));
 
-    public static T Of<T, TSecond>(Func<string, object> answer) where T : class where TSecond : class
+    public static T Of<T, TSecond>(Func<string, object> answer) where T : class where TSecond : class =>
+        Of<T>(answer, Stub.Of<TSecond>(answer));
+
+    /// <param name="second">The result of a cast to another interface.</param>
+    public static T Of<T>(Func<string, object> answer, object second) where T : class
     {
         var proxy = Create<T, GrainStub>();
         var stub = (GrainStub)(object)proxy;
-        (stub._answer, stub._second) = (answer, Stub.Of<TSecond>(answer));
+        (stub._answer, stub._second) = (answer, second);
         return proxy;
     }
 
