@@ -14,7 +14,7 @@ usage() {
        [--loads puts,gets,new-keys,    textbook Orleans design, or with published clones of other versions: 13 rounds
          transactions,shared-key]      of shuffled 1 s turns after a warm-up of 30 s. --loads, --via and --clients
        [--via orleans,http]            restrict the run
-       [--value-bytes N]               the size of the values that it writes (100)
+       [--value-bytes N]               the size of the random values that it writes (100)
   failover                             the longest put after a silo is killed, compared with the textbook design
   overload                             puts at fixed rates above capacity, a burst and a pause; needs root
   slow                                 a throttled node, compared with etcd; slow reads of --many-keys, which need cc

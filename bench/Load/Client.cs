@@ -24,6 +24,7 @@ internal sealed class Client : IDisposable
         _node = number % target.Nodes.Count;
         _connections = new IConnection?[target.Nodes.Count];
         _value = new byte[workload.ValueBytes];
+        if (workload.HasRandomValues) _random.NextBytes(_value);
         _keys = workload.Choice switch
         {
             KeyChoice.Single => new KeyChooser.Single(0),

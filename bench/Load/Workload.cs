@@ -37,6 +37,9 @@ public sealed record Workload(
 {
     public const int DefaultValueBytes = 100;
 
+    /// <summary>Whether the values are random bytes, which no store can compress. Otherwise they are zeros.</summary>
+    public bool HasRandomValues { get; init; }
+
     public static Workload Gets(long keys) => new("get", keys, Reads: 1, Updates: 0);
 
     public static Workload Puts(long keys) => new("put", keys, Reads: 0, Updates: 1);

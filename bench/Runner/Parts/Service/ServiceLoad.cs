@@ -36,7 +36,7 @@ internal sealed record ServiceLoad(string Kind, int Callers)
         Gets => Load.Workload.Gets(options.Keys),
         NewKeys => Load.Workload.NewKeys((series + 1) * NewKeysPerSeries),
         _ => Load.Workload.Puts(StoredKeys(options)),
-    }) with { ValueBytes = options.ValueBytes };
+    }) with { ValueBytes = options.ValueBytes, HasRandomValues = true };
 
     /// <returns>Null if each call concerns a single key.</returns>
     public TransactionKeys? TransactionKeys(Options options) => Kind switch
