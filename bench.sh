@@ -12,7 +12,7 @@ usage() {
   million start                        1,000,000 keys: throughput, memory, and a node's startup time
   service [--baseline CLONE,...]       64, 1 and 1,024 callers that share a .NET client, compared with etcd and the
        [--loads puts,gets,new-keys,    textbook Orleans design, or with published clones of other versions: 13 rounds
-         transactions,shared-key]      of shuffled 1 s turns after a warm-up of 30 s. --loads, --via and --clients
+         transactions,shared-key]      of shuffled 1 s turns after a warm-up of 60 s. --loads, --via and --clients
        [--via orleans,http]            restrict the run
        [--value-bytes N]               the size of the random values that it writes (100)
   failover                             the longest put after a silo is killed, compared with the textbook design

@@ -126,7 +126,7 @@ internal sealed record Options
         var parts = new List<string>();
         var rest = new Queue<string>(arguments);
         if (rest.Contains(Failover)) options = options with { Rounds = 3 };
-        if (rest.Contains(Service)) options = options with { Rounds = 13, Seconds = 1, WarmSeconds = 30 };
+        if (rest.Contains(Service)) options = options with { Rounds = 13, Seconds = 1, WarmSeconds = 60 };
         if (rest.Contains("--quick")) options = options.Quick();
         while (rest.TryDequeue(out var word))
         {
