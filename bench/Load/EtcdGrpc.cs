@@ -37,8 +37,13 @@ internal sealed class EtcdGrpc(TransactionKeys? transactions = null) : Protocol
 
     private static byte[] Field(byte tag, ReadOnlySpan<byte> content)
     {
-        if (content.Length > sbyte.MaxValue) throw new ArgumentException("Longer than a length of one byte");
-        return [tag, (byte)content.Length, .. content];
+        // The length is a varint: seven bits in each byte, the lowest first.
+        Span<byte> length = stackalloc byte[5];
+        var last = 0;
+        var rest = content.Length;
+        for (; rest > sbyte.MaxValue; rest >>= 7) length[last++] = (byte)(rest | 0x80);
+        length[last] = (byte)rest;
+        return [tag, .. length[..(last + 1)], .. content];
     }
 
     /// <summary>A TxnRequest has its comparisons in the first field, and its operations in the second.</summary>
