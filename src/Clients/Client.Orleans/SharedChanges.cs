@@ -40,6 +40,11 @@ internal sealed class SharedChanges(IStoreGrain store, Action enterAttempt, Acti
                 return write;
             return await store.ChangeAsync(key, change, stop).ConfigureAwait(false);
         }
+        catch (Exception e) when (stop.IsCancellationRequested)
+        {
+            // The caller may have stopped waiting, and a faulted task would then count as an unobserved exception.
+            throw new OperationCanceledException(e.Message, e, stop);
+        }
         finally
         {
             Interlocked.Decrement(ref _inFlight);
