@@ -468,8 +468,6 @@ internal sealed class RocksStore : IAcceptorStore
 
     internal RocksDatabase Database => _database;
 
-    internal CommitLog Log => _log;
-
     internal CensusCompletion Census { get; } = new();
 
     /// <summary>Flushes the memtables to SST files. For tests.</summary>

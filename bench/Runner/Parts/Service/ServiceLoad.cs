@@ -30,13 +30,8 @@ internal sealed record ServiceLoad(string Kind, int Callers)
     public static long StoredKeys(Options options) => Math.Max(options.Keys, options.ManyKeys / 50);
 
     /// <param name="series">The number of earlier series on the same cluster. Each inserts its own keys.</param>
-    public Workload Workload(Options options, int series) => (Kind switch
-    {
-        Puts => Load.Workload.Puts(options.Keys),
-        Gets => Load.Workload.Gets(options.Keys),
-        NewKeys => Load.Workload.NewKeys((series + 1) * NewKeysPerSeries),
-        _ => Load.Workload.Puts(StoredKeys(options)),
-    }) with { ValueBytes = options.ValueBytes, HasRandomValues = true };
+    public Workload Workload(Options options, int series) =>
+        Calls(options, series) with { ValueBytes = options.ValueBytes, HasRandomValues = true };
 
     /// <returns>Null if each call concerns a single key.</returns>
     public TransactionKeys? TransactionKeys(Options options) => Kind switch
@@ -47,4 +42,12 @@ internal sealed record ServiceLoad(string Kind, int Callers)
     };
 
     public override string ToString() => $"{Kind}, {Callers:N0} {(Callers == 1 ? "caller" : "callers")}";
+
+    private Workload Calls(Options options, int series) => Kind switch
+    {
+        Puts => Load.Workload.Puts(options.Keys),
+        Gets => Load.Workload.Gets(options.Keys),
+        NewKeys => Load.Workload.NewKeys((series + 1) * NewKeysPerSeries),
+        _ => Load.Workload.Puts(StoredKeys(options)),
+    };
 }
