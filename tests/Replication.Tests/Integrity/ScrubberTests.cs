@@ -97,8 +97,9 @@ public sealed class ScrubberTests : IAsyncDisposable
         _store.PutAll(Samples.Keys(Rows), 2, new string('y', 1000));
         _store.Put(Samples.Key(0), Samples.Accepted(3, Noise.Json(750_000))); // dwarfs the files that a start adds
         _store.Dispose();
-        _store = Open(); // which deletes the logs
-        var quota = _store.DiskBytes * 9 / 10;
+        _store = Open(); // which flushes the commits
+        // The log does not count, because it takes less space under a quota.
+        var quota = (_store.DiskBytes - _folder.Segments.Sum(segment => new FileInfo(segment).Length)) * 9 / 10;
         _store.Dispose();
         // A clock that stands still: the store does not return the space by itself.
         _store = Open(new() { QuotaBytes = quota, Time = new FakeTimeProvider() });

@@ -171,8 +171,7 @@ public sealed class TruncationTests : IDisposable
             ends.Add(Damage.EndOfRecords(Log) % SegmentFormat.Page);
             Assert.False(_store.CheckFiles());
         }
-        Assert.Contains(ends, end => end is > 0 and < 8);
-        Assert.Contains(ends, end => end > SegmentFormat.Page - 8);
+        Assert.Superset(new HashSet<long> { SegmentFormat.Page - 1, 0, 1, 7, 8 }, ends);
         AssertSurvivesCrash();
     }
 

@@ -109,7 +109,7 @@ public class DiskReserveTests
     {
         var options = StoreOptions.Default.ScaledTo(disk * MiB);
         Assert.Equal((memtables * MiB, level * MiB), (options.MemtableBytes, options.LevelBytes));
-        Assert.InRange(2 * options.LogSegmentBytes, 1, logs * MiB);
+        Assert.Equal(logs * MiB * 3 / 4, 2 * options.LogSegmentBytes);
     }
 
     [Fact]
