@@ -10,7 +10,7 @@ if (Arguments.Parse(args) is not { } given)
 }
 
 var builder = Host.CreateEmptyApplicationBuilder(new());
-builder.Services.AddOrleansKv(cluster =>
+builder.Services.AddOrleansKvGrainClient(cluster =>
 {
     if (given.Invariant == "gateways") cluster.UseGateways(given.ConnectionString.Split(','));
     else

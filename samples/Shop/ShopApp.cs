@@ -12,7 +12,7 @@ public static class ShopApp
 
         // First the shop's own Orleans cluster, then the client of the store.
         builder.UseOrleans(silo => silo.UseLocalhostClustering(settings.GetValue("SiloPort", 11111), gatewayPort: 0));
-        builder.Services.AddOrleansKv(settings.GetSection("OrleansKv"));
+        builder.Services.AddOrleansKvGrainClient(settings.GetSection("OrleansKv"));
 
         var app = builder.Build();
         var grains = app.Services.GetRequiredService<IGrainFactory>();

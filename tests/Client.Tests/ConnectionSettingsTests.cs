@@ -169,7 +169,7 @@ public sealed class ConnectionSettingsTests
     private static string Gateways(string sources)
     {
         var section = Section(sources.Replace("Kv:Nodes", "Kv:Gateways", StringComparison.OrdinalIgnoreCase));
-        using var services = new ServiceCollection().AddOrleansKv(section).BuildServiceProvider();
+        using var services = new ServiceCollection().AddOrleansKvGrainClient(section).BuildServiceProvider();
         return $"{services.GetRequiredService<IGatewayListProvider>()}";
     }
 }

@@ -30,13 +30,14 @@ public sealed partial class PageTests
         Assert.Equal("""{"items":["tea"]}""", Encoding.UTF8.GetString(json.Bytes.Span));
         await StartAsync(services =>
         {
-            services.AddOrleansKv(cluster => cluster.UseGateways("127.0.0.1:3300", "127.0.0.1:3301", "127.0.0.1:3302"));
+            services.AddOrleansKvGrainClient(
+                cluster => cluster.UseGateways("127.0.0.1:3300", "127.0.0.1:3301", "127.0.0.1:3302"));
         });
         await StartAsync(services =>
         {
             var configuration = new ConfigurationBuilder()
                 .AddInMemoryCollection([new("OrleansKv:Gateways:0", "127.0.0.1:3300")]).Build();
-            services.AddOrleansKv(configuration.GetSection("OrleansKv"));
+            services.AddOrleansKvGrainClient(configuration.GetSection("OrleansKv"));
         });
         await StartAsync(services =>
         {
@@ -70,6 +71,41 @@ public sealed partial class PageTests
     }
 
     [Fact]
+    public async Task Carts_are_listed_by_range_and_by_page()
+    {
+        await using var cluster = await KvCluster.StartAsync();
+        var store = cluster.Client();
+        string[] names = [.. Enumerable.Range(10, 45).Select(i => $"{(i < 20 ? 'a' : 'b')}{i}")];
+        await store.BatchAsync(
+            [.. names.Select(name => new BatchOperation.Set($"carts/{name}", Value.FromJson(new Cart([name]))))]);
+
+        var range = new KeyRange { Prefix = "carts/", From = "carts/b" };
+        await foreach (var entry in store.ListRangeAsync<Cart>(range, limit: 100))
+            Console.WriteLine($"{entry.Key} has {entry.Value.Items.Length} items");
+
+        var (paged, next) = await GetPageAsync(null);
+        Assert.Equal(20, paged.Length);
+        while (next is not null)
+        {
+            (var carts, next) = await GetPageAsync(next);
+            paged = [.. paged, .. carts];
+        }
+        Assert.Equal(names, paged.Select(cart => cart!.Items[0]));
+
+        await store.SetStringAsync("carts/c", "not a cart");
+        var last = await store.ListRangeAsync(range with { Descending = true }, ShopJson.Default.Cart, 2).ToListAsync();
+        Assert.Equal(["carts/c", "carts/b54"], last.Select(entry => entry.Key));
+        Assert.Equal((false, "b54"), (last[0].IsReadable, last[1].Value.Items[0]));
+
+        async Task<(Cart?[] Carts, string? Next)> GetPageAsync(string? cursor)
+        {
+            var query = ListQuery.Of(new KeyRange { Prefix = "carts/" }, limit: 20) with { After = cursor };
+            var page = await store.ListPageAsync(query, values: true);
+            return ([.. page.Entries.Select(entry => entry.Value.ToObject<Cart>(store.Json))], page.Cursor);
+        }
+    }
+
+    [Fact]
     public async Task Two_clusters_have_nested_sections()
     {
         var json = Page.Code("json").Single();
@@ -100,7 +136,7 @@ public sealed partial class PageTests
         var e = await Assert.ThrowsAnyAsync<IOException>(() => StartAsync(services =>
         {
             var certificates = ClusterCertificates.OfClient("/etc/web/certs", cluster: "prod", name: "web");
-            services.AddOrleansKv(cluster => cluster
+            services.AddOrleansKvGrainClient(cluster => cluster
                 .UseGateways("kv1.example.com:3300", "kv2.example.com:3300", "kv3.example.com:3300")
                 .UseOrleansKvTls(certificates));
         }));

@@ -97,9 +97,10 @@ public sealed class ServiceTests
     {
         Assert.Contains(
             "'Kv:KeyPrefx'", await RefusedAsync(s => s.AddOrleansKvDistributedCache(Section(("KeyPrefx", "c:")))));
-        Assert.Contains("'Kv:Nodes'", await RefusedAsync(s => s.AddOrleansKv(Section(("Nodes:0", "localhost:1")))));
         Assert.Contains(
-            "'Kv:Retry:Dead'", await RefusedAsync(s => s.AddOrleansKv(Section(("Retry:Dead", "00:00:01")))));
+            "'Kv:Nodes'", await RefusedAsync(s => s.AddOrleansKvGrainClient(Section(("Nodes:0", "localhost:1")))));
+        Assert.Contains(
+            "'Kv:Retry:Dead'", await RefusedAsync(s => s.AddOrleansKvGrainClient(Section(("Retry:Dead", "00:00:01")))));
 
         static async Task<string> RefusedAsync(Action<IServiceCollection> configure)
         {
@@ -217,12 +218,12 @@ public sealed class ServiceTests
     {
         foreach (var wrong in new[] { Section(("Gateways", "a:1,no port")), Section(("Gateways:0", "no port")) })
         {
-            using var host = Build(services => services.AddOrleansKv(wrong));
+            using var host = Build(services => services.AddOrleansKvGrainClient(wrong));
             var e = Assert.Throws<InvalidOperationException>(host.Services.GetService<IGatewayListProvider>);
             Assert.Contains("Set 'Kv:Gateways' to a list of host:port", e.Message);
         }
         var twice = Assert.Throws<InvalidOperationException>(() =>
-            new ServiceCollection().AddOrleansKv(c => c.UseGateways("a:1"), Section(("Gateways:0", "b:1"))));
+            new ServiceCollection().AddOrleansKvGrainClient(c => c.UseGateways("a:1"), Section(("Gateways:0", "b:1"))));
         Assert.Contains("remove one", twice.Message);
     }
 

@@ -68,7 +68,8 @@ public sealed class StreamTests : IAsyncLifetime
         ]);
         var silo = Stub.Of<IStoreGrain>(_ => Task.FromResult(pages.Dequeue() ?? throw new TimeoutException()));
         await using var services = new ServiceCollection()
-            .AddLogging().AddSingleton(Stub.Of<IGrainFactory>(_ => silo)).AddOrleansKv().BuildServiceProvider();
+            .AddLogging().AddSingleton(Stub.Of<IGrainFactory>(_ => silo)).AddOrleansKvGrainClient()
+            .BuildServiceProvider();
         var events = services.GetRequiredService<IKeyValueClient>().WatchAsync("", new() { ReportConnection = report });
         var names = expected.Split(' ');
         Assert.Equal(names, await events.Take(names.Length).Select(e => e.GetType().Name).ToArrayAsync());

@@ -22,6 +22,40 @@ public sealed class TransactionTests : IAsyncLifetime
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
 
     [Fact]
+    public async Task A_result_is_read_by_key_and_type()
+    {
+        await _store.SetAsync("cart", new[] { "tea" });
+        await _store.SetStringAsync("code", "é");
+        var transaction = new Transaction().Then(
+            new Get("cart"), new Set("cart", Value.FromJson(1)), new Increment("n", 2), new Increment("n", 3),
+            new GetAndDelete("code"), new Get("absent"), new Append("log", Value.FromText("abc")));
+
+        var result = await _store.TransactAsync(transaction);
+        transaction.Then(new Get("n"));
+
+        Assert.Equal(["tea"], result.Get<string[]>("cart")!);
+        Assert.Equal((5, "é"), (result.Get<long>("n"), result.GetValue("code")!.ToText()));
+        Assert.Equal((null, null), (result.Get<int?>("absent"), result.GetRevision("absent")));
+        Assert.Equal((await _store.FindAsync<int>("cart"))!.Revision, result.GetRevision("cart"));
+        Assert.Null(result.GetRevision("code"));
+        Assert.Contains("Then branch ran", Assert.Throws<ArgumentException>(() => result.GetValue("log")).Message);
+        Assert.Contains("code", Assert.Throws<System.Text.Json.JsonException>(() => result.Get<int>("code")).Message);
+    }
+
+    [Fact]
+    public async Task A_result_has_only_the_values_of_the_branch_that_ran()
+    {
+        await _store.SetStringAsync("text", "a");
+        var otherwise = await _store.TransactAsync(
+            new Transaction().If("text", Condition.Absent).Then(new Increment("n")).Else(new Get("text")));
+        var failed = await _store.TryTransactAsync(new Transaction().Then(new Increment("text")));
+
+        Assert.Equal("a", otherwise.GetValue("text")!.ToText());
+        Assert.Contains("Else branch ran", Assert.Throws<ArgumentException>(() => otherwise.Get<long>("n")).Message);
+        Assert.Throws<InvalidOperationException>(() => failed.Get<long>("text"));
+    }
+
+    [Fact]
     public async Task The_samples_of_the_page_are_in_this_file_and_run()
     {
         var store = _store;
@@ -46,6 +80,9 @@ public sealed class TransactionTests : IAsyncLifetime
             .If("emails/ada", Condition.Absent)
             .Then(new BatchOperation.Set("emails/ada", Value.FromText("7")), new BatchOperation.Increment("users"))
             .Else(new BatchOperation.Get("emails/ada")));
+        Console.WriteLine(result.Succeeded
+            ? $"there are now {result.Get<long>("users")} users"
+            : $"the address belongs to user {result.GetValue("emails/ada")!.ToText()}");
 
         Assert.Equal((35, 35, 65, true), (moved, both[0]!.Value, both[1]!.Value, result.Succeeded));
         var samples = ManualPage.Read("docs/transactions.md").Code("csharp");

@@ -15,8 +15,8 @@ internal sealed class ClientSection(IConfiguration section)
         [Gateways, ConnectionSettings.ConnectionString, ConnectionSettings.ConnectionName, Retry];
 
     /// <summary>
-    /// Whether the section said where the gateways are when AddOrleansKv was called, which decides the services it
-    /// adds.
+    /// Whether the section said where the gateways are when AddOrleansKvGrainClient was called, which decides the
+    /// services it adds.
     /// </summary>
     public bool HasGateways { get; } = ConnectionSettings.AreIn(section, Gateways);
 
@@ -45,8 +45,8 @@ internal sealed class ClientSection(IConfiguration section)
         if (!HasGateways && Names.Except([Retry]).Select(section.GetSection).FirstOrDefault(key => key.Exists())
             is { } late)
             throw new InvalidOperationException(
-                $"'{late.Path}' was added after the call of AddOrleansKv. Give it a default in appsettings.json, "
-                + "or set it earlier: with WebApplicationFactory, by UseSetting.");
+                $"'{late.Path}' was added after the call of AddOrleansKvGrainClient. Give it a default in "
+                + "appsettings.json, or set it earlier: with WebApplicationFactory, by UseSetting.");
         section.GetSection(Retry).Bind(options.Retry);
     }
 }

@@ -80,11 +80,12 @@ internal sealed class GrainKeyValueClient : IChangeClient
             KeepsReceipt = prepared.KeepsReceipt,
         };
         var routingKey = _routingKeys.Choose(prepared);
-        return prepared.EndOf(await _calls.RunAsync<TransactionResult>(
+        var ended = await _calls.RunAsync<TransactionResult>(
             prepared.AsOperation(),
             (p, c) => age.TryAsync(
                 since => _store.TransactAsync(prepared, call with { Age = since ?? default }, routingKey, p, c)),
-            cancellationToken).ConfigureAwait(false));
+            cancellationToken).ConfigureAwait(false);
+        return prepared.ForCaller(prepared.EndOf(ended), this);
     }
 
     public IAsyncEnumerable<KeyEntry> ListAsync(

@@ -45,7 +45,7 @@ internal sealed partial class OrleansInternals(IServiceProvider services, bool l
         if (!services.GetRequiredService<StoreManifest>().IsKnown)
             Missing(log, "request for the cluster manifest", "the client may not start behind a forwarded port");
         if (lacksMarker)
-            Missing(log, "builder marker", "a call of AddOrleansKv before UseOrleans is not reported");
+            Missing(log, "builder marker", "a call of AddOrleansKvGrainClient before UseOrleans is not reported");
     }
 
     [LoggerMessage(

@@ -27,7 +27,7 @@ public static class OrleansKvServices
     /// <param name="services">The program's services.</param>
     /// <param name="cluster">Says how to find the nodes: by UseGateways, or by UseAdoNetClustering.</param>
     /// <param name="configure">Sets the options of the store's client; null: the defaults.</param>
-    public static IServiceCollection AddOrleansKv(
+    public static IServiceCollection AddOrleansKvGrainClient(
         this IServiceCollection services, Action<IClientBuilder> cluster,
         Action<OrleansKvOptions>? configure = null)
     {
@@ -83,13 +83,13 @@ public static class OrleansKvServices
     /// "Gateways" (a list or a string with commas), "ConnectionString" or "ConnectionName". Any other name makes the
     /// host fail at startup.
     /// </param>
-    public static IServiceCollection AddOrleansKv(
+    public static IServiceCollection AddOrleansKvGrainClient(
         this IServiceCollection services, Action<IClientBuilder> cluster, IConfiguration section)
     {
         ArgumentNullException.ThrowIfNull(section);
         ArgumentNullException.ThrowIfNull(cluster);
         var settings = new ClientSection(section);
-        return services.AddOrleansKv(settings.HasGateways ? UseConfigured : cluster, settings.Apply);
+        return services.AddOrleansKvGrainClient(settings.HasGateways ? UseConfigured : cluster, settings.Apply);
 
         void UseConfigured(IClientBuilder client)
         {
@@ -133,7 +133,7 @@ public static class OrleansKvServices
     /// </summary>
     /// <param name="services">The program's services.</param>
     /// <param name="configure">Sets the options of the store's client; null: the defaults.</param>
-    public static IServiceCollection AddOrleansKv(
+    public static IServiceCollection AddOrleansKvGrainClient(
         this IServiceCollection services, Action<OrleansKvOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(services);
@@ -155,11 +155,13 @@ public static class OrleansKvServices
     /// "Gateways" (a list or a string with commas), "ConnectionString" or "ConnectionName". Any other name makes the
     /// host fail at startup.
     /// </param>
-    public static IServiceCollection AddOrleansKv(this IServiceCollection services, IConfiguration section)
+    public static IServiceCollection AddOrleansKvGrainClient(this IServiceCollection services, IConfiguration section)
     {
         ArgumentNullException.ThrowIfNull(section);
         var settings = new ClientSection(section);
-        return settings.HasGateways ? services.AddOrleansKv(_ => { }, section) : services.AddOrleansKv(settings.Apply);
+        return settings.HasGateways
+            ? services.AddOrleansKvGrainClient(_ => { }, section)
+            : services.AddOrleansKvGrainClient(settings.Apply);
     }
 
     private static bool HasOwnClient(IServiceCollection services) =>
@@ -199,7 +201,7 @@ public static class OrleansKvServices
         static IGrainFactory GrainsOf(IServiceProvider program) =>
             program.GetService<OwnOrleansClient>()?.Grains ?? program.GetService<IGrainFactory>()
             ?? throw new InvalidOperationException(
-                "AddOrleansKv was given no nodes: list \"Gateways\" in its configuration section, or call "
-                + "AddOrleansKv(cluster => cluster.UseGateways(...)).");
+                "AddOrleansKvGrainClient was given no nodes: list \"Gateways\" in its configuration section, or call "
+                + "AddOrleansKvGrainClient(cluster => cluster.UseGateways(...)).");
     }
 }

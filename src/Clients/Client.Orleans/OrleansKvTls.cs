@@ -16,7 +16,7 @@ public static class OrleansKvTls
     /// <summary>
     /// Encrypts the connections to the nodes. The certificate authenticates the client, and grants it full access.
     /// </summary>
-    /// <param name="client">The Orleans client, as AddOrleansKv passes it.</param>
+    /// <param name="client">The Orleans client, as AddOrleansKvGrainClient passes it.</param>
     /// <param name="certificates">
     /// The client's certificate and the cluster's CA. Changed files are reloaded for new connections.
     /// </param>

@@ -46,18 +46,18 @@ internal sealed class OwnOrleansClient : IDisposable, IAsyncDisposable
 internal sealed class SharedOrleansCheck : IHostedService
 {
     private const string Order =
-        "Call AddOrleansKv after UseOrleans or UseOrleansClient: only then does the store get an Orleans client of its "
-        + "own.";
+        "Call AddOrleansKvGrainClient after UseOrleans or UseOrleansClient: only then does the store get an "
+        + "Orleans client of its own.";
 
     private const string Foreign =
         "The Orleans of this program is not a client of the store: name the store's nodes, as in "
-        + "AddOrleansKv(cluster => cluster.UseGateways(...)), or use AddOrleansKvHttp.";
+        + "AddOrleansKvGrainClient(cluster => cluster.UseGateways(...)), or use AddOrleansKvHttp.";
 
     /// <summary>Whether the program is a silo, or an Orleans client that knows its cluster.</summary>
     public static bool HasOrleans(IServiceCollection services) => services.Any(service =>
         service.ServiceType == typeof(ILocalSiloDetails) || service.ServiceType == typeof(IGatewayListProvider));
 
-    /// <summary>Whether the Orleans client of the program is one that AddOrleansKv has made.</summary>
+    /// <summary>Whether the Orleans client of the program is one that AddOrleansKvGrainClient has made.</summary>
     public static bool IsOfStore(IServiceCollection services) =>
         services.Any(service => service.ServiceType == typeof(SharedOrleansCheck));
 

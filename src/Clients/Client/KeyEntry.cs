@@ -42,14 +42,13 @@ public sealed record KeyEntry<T>(string Key, long Revision, T? Value, DateTimeOf
 
     /// <summary>The deserialized value.</summary>
     /// <exception cref="JsonException">The stored value could not be deserialized: see <see cref="Error"/>.</exception>
-    public T? Value
+    public T Value
     {
-        get => IsReadable ? _value : throw new JsonException($"The key {Key} cannot be read. {Error}");
+        get => IsReadable ? _value! : throw new JsonException($"The key {Key} cannot be read. {Error}");
         init => _value = value;
     }
 
     /// <summary>Whether the stored value could be deserialized to the requested type.</summary>
-    [MemberNotNullWhen(true, nameof(Value))]
     [MemberNotNullWhen(false, nameof(Error))]
     public bool IsReadable => Error is null;
 

@@ -107,6 +107,9 @@ internal sealed class PreparedTransaction
                 Refused = refusedAt is { } at ? (isThen ? _given.IfSo : _given.Otherwise).ElementAtOrDefault(at) : null,
             };
 
+    /// <summary>Completes the result for the caller, who can then look up a key's result by name.</summary>
+    public TransactionResult ForCaller(TransactionResult result, IKeyValueClient client) => result.Of(_given, client);
+
     /// <summary>Returns the answer, or an unknown outcome if an earlier attempt may still commit.</summary>
     /// <param name="lost">How the answer to an earlier attempt was lost; null: none was.</param>
     public TransactionResult OrUnknown(TransactionResult answer, string? lost) =>

@@ -58,16 +58,3 @@ public sealed class Transaction
         Otherwise = [.. Otherwise],
     };
 }
-
-/// <summary>How a transaction ended.</summary>
-/// <param name="Outcome">
-/// Committed if either branch ran; otherwise the failure, as for a single change. After any failure except Unknown,
-/// nothing was written.
-/// </param>
-/// <param name="Succeeded">Whether all comparisons held and the Then branch ran.</param>
-/// <param name="Results">One result for each operation of the branch that ran; empty if neither did.</param>
-public sealed record TransactionResult(WriteResult Outcome, bool Succeeded, IReadOnlyList<BatchResult> Results)
-{
-    /// <summary>The operation that made the transaction fail; null if no single operation did.</summary>
-    public BatchOperation? Refused { get; init; }
-}

@@ -22,13 +22,39 @@ public static class TypedStreams
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentNullException.ThrowIfNull(type);
-        var entries = client.ListAsync(prefix, values: true, cancellationToken).Select(entry =>
-        {
-            var (value, error) = TypedCalls.TryDecode(entry.Value, type);
-            return new KeyEntry<T>(entry.Key, entry.Revision, value, entry.ExpiresAt, error);
-        });
-        return Detached.EnumerateAsync(entries, cancellationToken);
+        return Typed(client.ListAsync(prefix, values: true, cancellationToken), type, cancellationToken);
     }
+
+    /// <summary>Lists the keys of a range with their values. Pages are fetched during the enumeration.</summary>
+    /// <param name="limit">The maximum number of keys, or null for all. The store reads no more than that.</param>
+    /// <exception cref="ArgumentException">The range is not valid.</exception>
+    /// <exception cref="StoreUnavailableException">No node answered a page in time.</exception>
+    public static IAsyncEnumerable<KeyEntry<T>> ListRangeAsync<T>(
+        this IKeyValueClient client, KeyRange range, int? limit = null,
+        CancellationToken cancellationToken = default) =>
+        ListRangeAsync(client, range, TypedCalls.InfoOf<T>(client), limit, cancellationToken);
+
+    /// <inheritdoc cref="ListRangeAsync{T}(IKeyValueClient, KeyRange, int?, CancellationToken)"/>
+    /// <param name="type">The JSON metadata of the type, used instead of the client's serializer options.</param>
+    public static IAsyncEnumerable<KeyEntry<T>> ListRangeAsync<T>(
+        this IKeyValueClient client, KeyRange range, JsonTypeInfo<T> type, int? limit = null,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(type);
+        return Typed(client.ListRangeAsync(range, values: true, limit, cancellationToken), type, cancellationToken);
+    }
+
+    /// <inheritdoc cref="ListRangeAsync{T}(IKeyValueClient, KeyRange, int?, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)] // default means no limit
+    public static IAsyncEnumerable<KeyEntry<T>> ListRangeAsync<T>(
+        this IKeyValueClient client, KeyRange range, CancellationToken cancellationToken) =>
+        ListRangeAsync<T>(client, range, limit: null, cancellationToken);
+
+    /// <inheritdoc cref="ListRangeAsync{T}(IKeyValueClient, KeyRange, int?, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)] // default means no limit
+    public static IAsyncEnumerable<KeyEntry<T>> ListRangeAsync<T>(
+        this IKeyValueClient client, KeyRange range, JsonTypeInfo<T> type, CancellationToken cancellationToken) =>
+        ListRangeAsync(client, range, type, limit: null, cancellationToken);
 
     /// <summary>
     /// As <see cref="IKeyValueClient.WatchAsync"/>, with a <see cref="StoreEvent.Put{T}"/> or a
@@ -67,6 +93,17 @@ public static class TypedStreams
     public static IAsyncEnumerable<StoreEvent> WatchAsync<T>(
         this IKeyValueClient client, string prefix, JsonTypeInfo<T> type, CancellationToken cancellationToken) =>
         WatchAsync(client, prefix, type, options: null, cancellationToken);
+
+    private static IAsyncEnumerable<KeyEntry<T>> Typed<T>(
+        IAsyncEnumerable<KeyEntry> listed, JsonTypeInfo<T> type, CancellationToken cancellationToken)
+    {
+        var entries = listed.Select(entry =>
+        {
+            var (value, error) = TypedCalls.TryDecode(entry.Value, type);
+            return new KeyEntry<T>(entry.Key, entry.Revision, value, entry.ExpiresAt, error);
+        });
+        return Detached.EnumerateAsync(entries, cancellationToken);
+    }
 
     private static StoreEvent Typed<T>(StoreEvent.Put put, JsonTypeInfo<T> type)
     {

@@ -8,8 +8,8 @@ namespace OrleansKv.Grains;
 /// <remarks>
 /// The grain's string key is the store's key. Requests interleave; the grain orders the changes itself. A canceled call
 /// throws <see cref="OperationCanceledException"/>, but its change may have taken effect. If the Orleans client was set
-/// up with AddOrleansKv or UseGateways, a call that loses its node is retried with the same operation id, and returns a
-/// result instead of throwing an Orleans exception.
+/// up with AddOrleansKvGrainClient or UseGateways, a call that loses its node is retried with the same operation id,
+/// and returns a result instead of throwing an Orleans exception.
 /// </remarks>
 [Alias("OrleansKv.Key")]
 public interface IKeyGrain : IGrainWithStringKey

@@ -144,8 +144,12 @@ public sealed record Value(ReadOnlyMemory<byte> Bytes, string ContentType)
     /// <inheritdoc/>
     public override int GetHashCode() => HashCode.Combine(ContentType, Bytes.Length);
 
+    /// <summary>
+    /// Reads the bytes as UTF-8 text, whatever the media type. JSON is returned as stored, so a JSON string keeps its
+    /// quotes.
+    /// </summary>
     /// <exception cref="InvalidDataException">The bytes are not UTF-8.</exception>
-    internal string ToText() => Utf8.IsValid(Bytes.Span)
+    public string ToText() => Utf8.IsValid(Bytes.Span)
         ? Strict.GetString(Bytes.Span)
         : throw new InvalidDataException($"The value ({ContentType}) is not UTF-8 text: read its bytes instead.");
 

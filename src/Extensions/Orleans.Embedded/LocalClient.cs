@@ -107,9 +107,10 @@ internal sealed class LocalClient(
     {
         var (prepared, age) = (new PreparedTransaction(transaction), new RepeatAge(time));
         foreach (var key in prepared.Keys) KeyOf(key.Text, nameof(transaction));
-        return prepared.EndOf(await RunAsync<TransactionResult>(
+        var ended = await RunAsync<TransactionResult>(
             prepared.AsOperation(), stop => age.TryAsync(since => AttemptAsync(prepared, since, stop)),
-            cancellationToken).ConfigureAwait(false));
+            cancellationToken).ConfigureAwait(false);
+        return prepared.ForCaller(prepared.EndOf(ended), this);
     }
 
     public IAsyncEnumerable<KeyEntry> ListAsync(

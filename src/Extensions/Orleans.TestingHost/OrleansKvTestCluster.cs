@@ -30,7 +30,8 @@ public sealed class OrleansKvTestCluster : IAsyncDisposable
         Nodes = [.. group.Nodes.Select(node => new OrleansKvTestNode(group, node))];
         var builder = Host.CreateEmptyApplicationBuilder(new());
         builder.Services.AddSingleton(group.Logs).AddSingleton<IHostLifetime, NullLifetime>();
-        builder.Services.AddOrleansKv(client => client.UseGateways([.. Gateways]), o => o.Json = json ?? o.Json);
+        builder.Services.AddOrleansKvGrainClient(
+            client => client.UseGateways([.. Gateways]), o => o.Json = json ?? o.Json);
         builder.Services.AddKeyedOrleansKvHttp(nameof(ClientOverHttp), ConnectionString, o => o.Json = json ?? o.Json);
         _clients = builder.Build();
     }

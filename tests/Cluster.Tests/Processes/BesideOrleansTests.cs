@@ -7,7 +7,7 @@ using OrleansKv.Cluster.Tests.Support;
 
 namespace OrleansKv.Cluster.Tests.Processes;
 
-/// <summary>AddOrleansKv in a program that is a silo, or a client of another cluster.</summary>
+/// <summary>AddOrleansKvGrainClient in a program that is a silo, or a client of another cluster.</summary>
 [Collection(QuorumProcessCollection.Name)]
 [Tier(2)]
 public sealed class BesideOrleansTests(QuorumProcesses processes)
@@ -40,8 +40,9 @@ public sealed class BesideOrleansTests(QuorumProcesses processes)
     public async Task In_the_other_order_or_without_nodes_the_start_fails_and_says_what_to_do(bool isSilo)
     {
         Action<HostApplicationBuilder> orleans = isSilo ? AddSilo : AddClient;
-        Assert.StartsWith("Call AddOrleansKv after UseOrleans", await FailureAsync(AddStore, orleans));
-        Assert.Contains("use AddOrleansKvHttp", await FailureAsync(orleans, host => host.Services.AddOrleansKv()));
+        Assert.StartsWith("Call AddOrleansKvGrainClient after UseOrleans", await FailureAsync(AddStore, orleans));
+        Assert.Contains(
+            "use AddOrleansKvHttp", await FailureAsync(orleans, host => host.Services.AddOrleansKvGrainClient()));
 
         static async Task<string> FailureAsync(params Action<HostApplicationBuilder>[] steps)
         {
@@ -77,7 +78,7 @@ public sealed class BesideOrleansTests(QuorumProcesses processes)
     private void AddClient(HostApplicationBuilder host) =>
         host.UseOrleansClient(client => client.UseLocalhostClustering(_gateway));
 
-    private void AddStore(HostApplicationBuilder host) => host.Services.AddOrleansKv(
+    private void AddStore(HostApplicationBuilder host) => host.Services.AddOrleansKvGrainClient(
         client => client.UseGateways([.. ProcessCluster.Names.Select(name => processes.Cluster[name].Gateway)]),
         o => o.Retry.Deadline = o.Retry.RefusedPatience = Poll.Patience);
 }

@@ -36,7 +36,7 @@ public sealed class ForeignCertificateTests : IDisposable
         gateway.Start();
         var serving = RefuseAsync(gateway, node, resets);
         var builder = Host.CreateEmptyApplicationBuilder(new());
-        builder.Services.AddOrleansKv(orleans => orleans
+        builder.Services.AddOrleansKvGrainClient(orleans => orleans
             .UseGateways($"{gateway.LocalEndpoint}")
             .UseOrleansKvTls(ClusterCertificates.OfClient(_folder.Path, "test", "web")));
         using var host = builder.Build();

@@ -26,7 +26,8 @@ public sealed class LostClusterTests : IAsyncLifetime
         await _cluster.StartAsync();
         _http = new(string.Join(',', _cluster.Nodes.Select(node => node.Http)));
         var builder = Host.CreateEmptyApplicationBuilder(new());
-        builder.Services.AddOrleansKv(client => client.UseGateways([.. _cluster.Nodes.Select(node => node.Gateway)]));
+        builder.Services.AddOrleansKvGrainClient(
+            client => client.UseGateways([.. _cluster.Nodes.Select(node => node.Gateway)]));
         await (_host = builder.Build()).StartAsync();
     }
 

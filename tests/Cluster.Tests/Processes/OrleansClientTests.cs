@@ -40,7 +40,8 @@ public sealed class OrleansClientTests(SharedProcesses processes)
     [Fact]
     public async Task The_list_of_gateways_in_a_database_is_read_again_after_seconds()
     {
-        await using var services = new ServiceCollection().AddOrleansKv(_ => { }, _ => { }).BuildServiceProvider();
+        await using var services = new ServiceCollection().AddOrleansKvGrainClient(_ => { }, _ => { })
+            .BuildServiceProvider();
         var period = services.GetRequiredService<IOptions<GatewayOptions>>().Value.GatewayListRefreshPeriod;
         Assert.Equal(TimeSpan.FromSeconds(10), period);
     }
@@ -77,7 +78,7 @@ public sealed class GatewayOrleansClientTests(QuorumProcesses processes)
     {
         var builder = Host.CreateEmptyApplicationBuilder(new());
         if (isFirst) builder.Services.AddHostedService<Worker>();
-        builder.Services.AddOrleansKv(
+        builder.Services.AddOrleansKvGrainClient(
             client => client.UseGateways(Gateways),
             o => o.Retry.Deadline = o.Retry.RefusedPatience = Poll.Patience);
         if (!isFirst) builder.Services.AddHostedService<Worker>();
@@ -94,7 +95,7 @@ public sealed class GatewayOrleansClientTests(QuorumProcesses processes)
     {
         var port = FreePorts.Next();
         var builder = Host.CreateEmptyApplicationBuilder(new());
-        builder.Services.AddOrleansKv(client => client.UseGateways($"127.0.0.1:{port}"));
+        builder.Services.AddOrleansKvGrainClient(client => client.UseGateways($"127.0.0.1:{port}"));
         using var host = builder.Build();
         using var stop = new CancellationTokenSource();
         var starting = host.StartAsync(stop.Token);

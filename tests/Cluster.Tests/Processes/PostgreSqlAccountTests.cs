@@ -34,7 +34,7 @@ public sealed class PostgreSqlAccountTests(PostgreSql server)
         Assert.DoesNotContain("secret", found + cluster["A"].Log);
 
         var builder = Host.CreateEmptyApplicationBuilder(new());
-        builder.Services.AddOrleansKv(client => client.UseAdoNetClustering(o =>
+        builder.Services.AddOrleansKvGrainClient(client => client.UseAdoNetClustering(o =>
             (o.Invariant, o.ConnectionString) = (account.Invariant, account.ConnectionString + ";Pooling=false")));
         using var host = builder.Build();
         await Assert.ThrowsAsync<PostgresException>(() => host.StartAsync().Soon());

@@ -18,7 +18,7 @@ public sealed class ForwardedPortTests(SiloCluster cluster) : SiloTest(cluster)
         balancer.Start();
         _ = BalanceAsync(balancer);
         var builder = Host.CreateEmptyApplicationBuilder(new());
-        builder.Services.AddOrleansKv(client => client.UseGateways($"{balancer.LocalEndpoint}"));
+        builder.Services.AddOrleansKvGrainClient(client => client.UseGateways($"{balancer.LocalEndpoint}"));
         using var host = builder.Build();
         await host.StartAsync().Soon();
 

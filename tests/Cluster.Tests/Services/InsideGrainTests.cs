@@ -15,7 +15,7 @@ public sealed class InsideGrainTests(SiloCluster cluster) : SiloTest(cluster)
     {
         var builder = new InProcessTestClusterBuilder(1) { Options = { ConfigureFileLogging = false } };
         builder.ConfigureSilo((_, silo) =>
-            silo.Services.AddOrleansKv(store => store.UseGateways([.. Cluster.Store.Gateways])));
+            silo.Services.AddOrleansKvGrainClient(store => store.UseGateways([.. Cluster.Store.Gateways])));
         await using var application = builder.Build();
         await application.DeployAsync().Soon();
         var grain = application.Client.GetGrain<IApplicationGrain>(Cluster.NewKey());

@@ -71,7 +71,7 @@ public sealed class OrdinaryHostTests(SiloCluster cluster) : SiloTest(cluster)
         using var log = new NodeLog(LogLevel.Warning);
         _builder.Logging.AddProvider(log);
         var services = _builder.Services;
-        services.AddOrleansKv(client =>
+        services.AddOrleansKvGrainClient(client =>
         {
             if (missing == "builder marker") services.Remove(services.Single(SharedOrleansCheck.IsMarker));
             client.UseGateways([.. Cluster.Store.Gateways]);
@@ -94,7 +94,7 @@ public sealed class OrdinaryHostTests(SiloCluster cluster) : SiloTest(cluster)
     {
         _builder.Configuration["ConnectionStrings:kv"] = Cluster.Store.ConnectionString;
         _builder.Configuration["OrleansKv:ConnectionName"] = "kv";
-        _builder.Services.AddOrleansKv(_builder.Configuration.GetSection("OrleansKv"));
+        _builder.Services.AddOrleansKvGrainClient(_builder.Configuration.GetSection("OrleansKv"));
         _builder.AddKeyedOrleansKvClient("kv");
         using var host = _builder.Build();
         await host.StartAsync().Soon();
@@ -107,7 +107,7 @@ public sealed class OrdinaryHostTests(SiloCluster cluster) : SiloTest(cluster)
     private void AddStore()
     {
         _builder.Configuration["OrleansKv:Gateways:0"] = "the default";
-        _builder.Services.AddOrleansKv(_builder.Configuration.GetSection("OrleansKv"));
+        _builder.Services.AddOrleansKvGrainClient(_builder.Configuration.GetSection("OrleansKv"));
         _builder.Configuration["OrleansKv:Gateways:0"] = Cluster.Store.Gateways[0];
     }
 

@@ -13,7 +13,7 @@ public sealed class ClientTests(SiloCluster cluster) : ClientContract, IAsyncLif
     private readonly ServiceProvider _services = new ServiceCollection()
         .AddLogging()
         .AddSingleton<IGrainFactory>(_ => cluster.Client)
-        .AddOrleansKv()
+        .AddOrleansKvGrainClient()
         .AddOrleansKvDistributedCache(o => o.Deadline = Poll.Patience)
         .BuildServiceProvider();
 

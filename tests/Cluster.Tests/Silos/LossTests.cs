@@ -253,7 +253,7 @@ public sealed class LossTests(SiloCluster cluster, ITestOutputHelper output)
         await store.Client.SetStringAsync(key, "before");
         // It makes one attempt, so that the test need not wait for a deadline.
         var builder = Host.CreateEmptyApplicationBuilder(new());
-        builder.Services.AddOrleansKv(
+        builder.Services.AddOrleansKvGrainClient(
             orleans => orleans.UseGateways([.. store.Gateways]),
             o => o.Retry.FirstPause = o.Retry.LongestPause = TimeSpan.FromHours(1));
         using var host = builder.Build();

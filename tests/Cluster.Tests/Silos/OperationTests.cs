@@ -13,7 +13,7 @@ public sealed class OperationTests(SiloCluster cluster) : SiloTest(cluster)
     public async Task It_ends_the_same_alone_and_in_a_batch(string name)
     {
         await using var services = new ServiceCollection()
-            .AddLogging().AddSingleton<IGrainFactory>(Cluster.Client).AddOrleansKv().BuildServiceProvider();
+            .AddLogging().AddSingleton<IGrainFactory>(Cluster.Client).AddOrleansKvGrainClient().BuildServiceProvider();
         var (given, client) = (OperationCases.Named(name), services.GetRequiredService<IKeyValueClient>());
         foreach (var (i, owner) in Cluster.Nodes.Index())
         {

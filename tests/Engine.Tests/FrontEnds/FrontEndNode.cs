@@ -149,7 +149,7 @@ public sealed class FrontEndNode : IAsyncLifetime, ILocalEngine, IStoreSilos
         _silo = builder.Build();
         await _silo.StartAsync().Soon();
         var client = Host.CreateEmptyApplicationBuilder(new());
-        client.Services.AddOrleansKv(cluster => cluster.UseGateways($"127.0.0.1:{gateway}"));
+        client.Services.AddOrleansKvGrainClient(cluster => cluster.UseGateways($"127.0.0.1:{gateway}"));
         _client = client.Build();
         await _client.StartAsync().Soon();
     }

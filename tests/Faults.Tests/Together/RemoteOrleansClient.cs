@@ -37,7 +37,7 @@ internal sealed class RemoteOrleansClient : IAsyncDisposable
     public static async Task Main(string[] gateways)
     {
         var builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Services.AddOrleansKv(cluster => cluster.UseGateways(gateways));
+        builder.Services.AddOrleansKvGrainClient(cluster => cluster.UseGateways(gateways));
         using var host = builder.Build();
         await host.StartAsync();
         while (Console.ReadLine()?.Split(' ') is [var id, var way, var key])

@@ -86,7 +86,7 @@ public sealed class ExchangeTests(ITestOutputHelper output) : IAsyncLifetime
     private async Task<IKeyValueClient> ConnectAsync(Action<IClientBuilder> gateways, ClusterCertificates certificates)
     {
         var builder = Host.CreateEmptyApplicationBuilder(new());
-        builder.Services.AddOrleansKv(client => gateways(client.UseOrleansKvTls(certificates)));
+        builder.Services.AddOrleansKvGrainClient(client => gateways(client.UseOrleansKvTls(certificates)));
         _hosts.Add(builder.Build());
         await _hosts[^1].StartAsync().Soon();
         return _hosts[^1].Services.GetRequiredService<IKeyValueClient>();

@@ -71,7 +71,7 @@ public sealed class WrongGatewayTests(CommandLine kv) : IClassFixture<CommandLin
     {
         var builder = Host.CreateEmptyApplicationBuilder(new());
         builder.Logging.AddProvider(new OneLog(_log));
-        builder.Services.AddOrleansKv(cluster => cluster.UseGateways(gateways));
+        builder.Services.AddOrleansKvGrainClient(cluster => cluster.UseGateways(gateways));
         return builder.Build();
     }
 }

@@ -50,7 +50,7 @@ public sealed class OwnAuthorityTests(ITestOutputHelper output) : IAsyncLifetime
         var log = new NotedLog();
         var builder = Host.CreateEmptyApplicationBuilder(new());
         builder.Logging.AddProvider(new OneLog(log));
-        builder.Services.AddOrleansKv(client => client
+        builder.Services.AddOrleansKvGrainClient(client => client
             .UseOrleansKvTls(ClusterCertificates.OfClient(Folder, "prod", "web")).UseGateways(_cluster.A.Gateway));
         using var host = builder.Build();
         await host.StartAsync().Soon();

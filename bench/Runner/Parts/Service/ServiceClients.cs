@@ -13,7 +13,8 @@ internal sealed class ServiceClients : IAsyncDisposable
 
     public ServiceClients(StoreCluster store)
     {
-        _orleans = ClientHost.With(services => services.AddOrleansKv(cluster => cluster.UseGateways(store.Gateways)));
+        _orleans = ClientHost.With(
+            services => services.AddOrleansKvGrainClient(cluster => cluster.UseGateways(store.Gateways)));
         _http = ClientHost.With(services => services.AddOrleansKvHttp(o => o.Nodes.Add($"{store.Nodes[0]}")));
         OverOrleans = ClientOf(_orleans);
         OverHttp = ClientOf(_http);

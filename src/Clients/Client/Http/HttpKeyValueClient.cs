@@ -142,7 +142,7 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IFolder
         var sending = _pool.SendAsync(
             PreparedTransaction.Name, TransactionRequests.Request(prepared), prepared.Deadline, cancellationToken,
             _routingKeys.Choose(prepared));
-        return TransactionRequests.Read(prepared, await sending.ConfigureAwait(false));
+        return prepared.ForCaller(TransactionRequests.Read(prepared, await sending.ConfigureAwait(false)), this);
     }
 
     /// <inheritdoc/>

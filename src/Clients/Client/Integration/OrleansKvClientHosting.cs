@@ -1,6 +1,7 @@
 using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.Metrics;
+using OrleansKv;
 using OrleansKv.Client;
 
 namespace Microsoft.Extensions.Hosting;
@@ -31,6 +32,34 @@ public static class OrleansKvClientHosting
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         return builder.Add(name, key: name, configure);
+    }
+
+    /// <summary>
+    /// Adds the keys with a prefix to the configuration, and reloads them when they change. They are read with the
+    /// addresses, credentials and other options of the HTTP client that was registered before this call. A slash
+    /// separates sections: "config/Shop/Currency" is "Shop:Currency". While the store is unavailable, the last settings
+    /// stay in effect.
+    /// </summary>
+    /// <param name="prefix">What the keys of the settings begin with.</param>
+    /// <param name="optional">Whether to start without these settings if the store is unavailable.</param>
+    /// <param name="clientName">The name of a keyed client; null for the unnamed client.</param>
+    /// <exception cref="InvalidOperationException">
+    /// No HTTP client is registered, or its options depend on a service that does not exist yet.
+    /// </exception>
+    /// <exception cref="StoreUnavailableException">No node answered, and the settings are not optional.</exception>
+    /// <exception cref="FormatException">
+    /// The JSON document at the prefix itself is malformed, and the settings are not optional.
+    /// </exception>
+    public static IHostApplicationBuilder AddOrleansKvSettings(
+        this IHostApplicationBuilder builder, string prefix = "config/", bool optional = false,
+        string? clientName = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        var registered = new RegisteredClient(builder, clientName);
+        builder.Configuration.Add(registered.Instance is { } client
+            ? new SettingsSource(client, prefix, optional)
+            : new SettingsSource(registered.CreateOptions(), prefix, optional));
+        return builder;
     }
 
     private static IHostApplicationBuilder Add(

@@ -12,6 +12,7 @@ public static class OrleansKvConfiguration
     /// store is unavailable, the last settings stay in effect. Failures are written to the log of the host that is
     /// built with this configuration; without one, to the logger of the client.
     /// </summary>
+    /// <remarks>A host that has registered a client can call AddOrleansKvSettings on its builder instead.</remarks>
     /// <param name="client">
     /// The client to read with. It must outlive the configuration, which does not dispose it.
     /// </param>
@@ -25,14 +26,6 @@ public static class OrleansKvConfiguration
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(client);
-        return builder.Add(new Source(client, PrefixPattern.ToPrefix(Key.CheckPrefix(prefix)), optional));
-    }
-
-    private sealed class Source(IKeyValueClient client, string prefix, bool optional) : IConfigurationSource
-    {
-#pragma warning disable RS0030 // a configuration is built before there are services to take a clock from
-        public IConfigurationProvider Build(IConfigurationBuilder builder) =>
-            new SettingsProvider(client, prefix, optional, TimeProvider.System);
-#pragma warning restore RS0030
+        return builder.Add(new SettingsSource(client, prefix, optional));
     }
 }

@@ -80,9 +80,13 @@ internal sealed class SettingsProvider : ConfigurationProvider, IDisposable
         }
     }
 
+    /// <summary>The client, if it was created for this provider and must be disposed with it.</summary>
+    public IDisposable? OwnClient { get; init; }
+
     public void Dispose()
     {
         _disposed.Cancel();
+        OwnClient?.Dispose();
         _changed.Writer.TryComplete();
         _log.Dispose();
     }
