@@ -22,7 +22,7 @@ public static class UpdateCalls
     /// several times, so it must not have side effects. In a grain, it runs on the grain's scheduler. If it returns
     /// null, an absent key stays absent, and an existing key is set to JSON's null; it is not deleted.
     /// </param>
-    /// <param name="options">The condition, the time to live and the deadline. An idempotency key is rejected.</param>
+    /// <param name="options">The condition, the expiry and the deadline. An idempotency key is rejected.</param>
     /// <returns>
     /// The value that was stored, with its revision; null and the revision 0 if nothing was created.
     /// </returns>
@@ -62,7 +62,6 @@ public static class UpdateCalls
         UpdateAsync(client, key, update, type, new UpdateOptions(), cancellationToken);
 
     /// <inheritdoc cref="UpdateAsync{T}(IKeyValueClient, string, Func{T, T}, WriteOptions?, CancellationToken)"/>
-    /// <param name="options">The condition, the expiry and the deadline.</param>
     [OverloadResolutionPriority(-1)] // new(), null and default mean WriteOptions
     public static Task<Entry<T>> UpdateAsync<T>(
         this IKeyValueClient client, string key, Func<T?, T> update, UpdateOptions options,
@@ -71,7 +70,6 @@ public static class UpdateCalls
 
     /// <inheritdoc cref="UpdateAsync{T}(IKeyValueClient, string, Func{T, T}, WriteOptions?, CancellationToken)"/>
     /// <param name="type">The JSON metadata of the type, used instead of the client's serializer options.</param>
-    /// <param name="options">The condition, the expiry and the deadline.</param>
     [OverloadResolutionPriority(-1)] // new(), null and default mean WriteOptions
     public static Task<Entry<T>> UpdateAsync<T>(
         this IKeyValueClient client, string key, Func<T?, T> update, JsonTypeInfo<T> type, UpdateOptions options,

@@ -1,0 +1,2 @@
+- name: Types
+  href: ../../obj/api-docs/types/
