@@ -10,6 +10,7 @@ using OrleansKv.Api.Docs;
 using OrleansKv.Api.History;
 using OrleansKv.Api.Keys;
 using OrleansKv.Api.Listing;
+using OrleansKv.Api.Queues;
 using OrleansKv.Api.Security;
 using OrleansKv.Api.Watching;
 
@@ -44,6 +45,9 @@ internal static class KeyValueApi
         services.AddSingleton<PolicyEndpoint>();
         services.AddSingleton<PushEndpoint>();
         services.AddSingleton<TakeEndpoint>();
+        services.AddSingleton<ClaimEndpoint>();
+        services.AddSingleton<JobEndpoint>();
+        services.AddSingleton<QueueEndpoint>();
         services.AddSingleton<BatchEndpoint>();
         services.AddSingleton<TransactionEndpoint>();
         services.AddSingleton<BackupEndpoint>();

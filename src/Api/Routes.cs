@@ -5,6 +5,7 @@ using OrleansKv.Api.Docs;
 using OrleansKv.Api.History;
 using OrleansKv.Api.Keys;
 using OrleansKv.Api.Listing;
+using OrleansKv.Api.Queues;
 using OrleansKv.Api.Security;
 using OrleansKv.Api.Watching;
 
@@ -26,7 +27,7 @@ internal sealed class Routes
         BatchEndpoint batches, BackupEndpoint backups, DocsEndpoint docs, ConsoleEndpoint console,
         TokenEndpoint tokens, MetricsEndpoint metrics, TakeEndpoint takes, PushEndpoint pushes,
         TransactionEndpoint transactions, FolderEndpoint folders, HistoryEndpoint histories, PolicyEndpoint policies,
-        RestoreEndpoint restores, Commands commands)
+        RestoreEndpoint restores, Commands commands, ClaimEndpoint claims, JobEndpoint jobs, QueueEndpoint queues)
     {
         Route[] ofKeys =
         [
@@ -43,6 +44,14 @@ internal sealed class Routes
             new(Post, "_/delete", Role.Write, commands.Once(folders.DeleteAsync), KeysIn.PrefixParameter),
             new(Post, "_/push", Role.Write, pushes.AnswerAsync, KeysIn.PrefixParameter),
             new(Post, "_/take", Role.Write, takes.AnswerAsync, KeysIn.PrefixParameter),
+            new(Post, "_/claim", Role.Write, claims.AnswerAsync, KeysIn.PrefixParameter),
+            new(Post, "_/ack", Role.Write, jobs.For(JobAction.Ack)), // the engine authorizes a receipt by its queue
+            new(Post, "_/nack", Role.Write, jobs.For(JobAction.Nack)),
+            new(Post, "_/extend", Role.Write, jobs.For(JobAction.Extend)),
+            new(Get, "_/queue", Role.Read, queues.StatusAsync, KeysIn.PrefixParameter),
+            new(Get, "_/dead", Role.Read, queues.DeadLettersAsync, KeysIn.PrefixParameter),
+            new(Delete, "_/dead", Role.Write, jobs.For(JobAction.DeleteDead), KeysIn.PrefixParameter),
+            new(Post, "_/dead/retry", Role.Write, jobs.For(JobAction.RetryDead), KeysIn.PrefixParameter),
             new(Get, "_/watch", Role.Read, watch.AnswerAsync, KeysIn.PrefixParameter) { IsAlwaysAdmitted = true },
             new(Get, "_/history", Role.Read, histories.ReadAsync, KeysIn.NameParameter),
             new(Delete, "_/history", Role.Admin, commands.Once(histories.PurgeAsync), KeysIn.NameParameter),

@@ -3,7 +3,8 @@ namespace OrleansKv.Engine;
 /// <summary>
 /// Filters the next key that a queue worker gets. A worker on the queue "q1" must not get entries of a sequence with
 /// a longer prefix, such as "q10", whose keys sort among its own. No worker may get a sequence's head, the key that
-/// stores its last position: if that were consumed, positions would be issued again.
+/// stores its last position: if that were consumed, positions would be issued again. Nor may it get a job that
+/// is delayed, claimed or dead.
 /// </summary>
 /// <param name="isSequence">Whether a prefix is a sequence, that is, whether a key holds its last position.</param>
 internal sealed class NestedSequences(
@@ -22,14 +23,21 @@ internal sealed class NestedSequences(
         if (offered.Keys is [var head] && SequenceKeys.PrefixOfHead(head.Key.Text) is not null
             && SequenceKeys.PrefixOfHead(query.Prefix) is null)
             return await SkipHeadsAsync();
-        if (offered.Keys is not [var first] || await OtherOfAsync(first) is null) return offered;
+        if (offered.Keys is not [var first] || (QueueOf(first) ?? await OtherOfAsync(first)) is null) return offered;
         for (var rest = query with { Mode = ListMode.Keys, Limit = FirstPage }; ;)
         {
             var (page, other) = (await list(rest), (string?)null);
             foreach (var listed in page.Keys)
-                if ((other = await OtherOfAsync(listed)) is null)
+                if (QueueOf(listed) is null && (other = await OtherOfAsync(listed)) is null)
                     return new([listed], listed.Key.Text);
             if (page is not { Error: null, Cursor: { } cursor }) return new([], null, page.Error);
+            if (page.Keys is [.., var last] && QueueOf(last) is { } queue)
+            {
+                var state = JobKey.StateRangeOf(queue);
+                rest = query.Descending ? rest with { To = state.From } : rest with { From = state.To };
+                if (rest.Problem is not null) return new([], null);
+                continue;
+            }
             rest = rest with { After = cursor };
             // The first digit of a position is always 0, so any other sequence can be passed in one step.
             rest = other is not null && other[query.Prefix.Length] != '0'
@@ -53,6 +61,10 @@ internal sealed class NestedSequences(
         }
         return new([], null);
     }
+
+    /// <returns>The queue whose state this key holds; null if there is none, or the query names that state.</returns>
+    private string? QueueOf(ListedKey listed) =>
+        JobKey.QueueOf(listed.Key.Text) is { } queue && queue.Length >= query.Prefix.Length ? queue : null;
 
     /// <returns>The prefix of the longer sequence that this entry belongs to; null if there is none.</returns>
     private async ValueTask<string?> OtherOfAsync(ListedKey listed)

@@ -32,16 +32,9 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
     /// </summary>
     private const int MaxBytes = Limits.ValueBytes / 2;
 
-    /// <summary>
-    /// The maximum number of attempts to find free positions. Each starts after the highest existing key, so they run
-    /// out only if another program writes numbered keys under the same prefix.
-    /// </summary>
-    private const int MaxTries = 4;
-
     private static readonly HashSet<int> OnlyHead = [0];
-    private static readonly Grant Checked = Grant.Everything("a sequence");
 
-    private readonly Key _head = Key.From(SequenceKeys.HeadOf(prefix.Text));
+    private readonly bool _hasDelays = pushes.Exists(push => push.Put.Delay > TimeSpan.Zero);
     private readonly Result<Outcome>[] _results = new Result<Outcome>[pushes.Count];
 
     /// <summary>
@@ -54,9 +47,8 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
     /// The unrestricted caller that runs the transaction. A client needs permission only for the sequence's prefix, but
     /// the last position and the retry records are stored outside it.
     /// </summary>
-    private readonly Caller _caller = new(Checked, FrontEndRules.Default)
+    private readonly Caller _caller = pushes[0].Caller.Unrestricted() with
     {
-        Application = pushes[0].Caller.Application,
         Arrival = pushes[0].Caller.Arrival with
         {
             Deadline = pushes.Select(push => push.Caller.Arrival.Deadline).Where(at => !at.IsNone).DefaultIfEmpty()
@@ -64,17 +56,13 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
         },
     };
 
-    /// <summary>The highest position among the existing keys; null: they have not been listed.</summary>
-    private long? _highest;
-
-    /// <summary>The number above which positions continue after a restore (rule R175).</summary>
-    private long _floor;
-
     /// <summary>
     /// Whether the last attempt wrote nothing, because the stored last position is missing or an entry beyond it
     /// already exists.
     /// </summary>
     private bool _isHeadBehind;
+
+    private SequenceHead Head => field ??= new(engine, _caller, prefix.Text);
 
     /// <summary>
     /// Whether another push fits into a transaction. A retry of a push in the same group does not: it waits for the
@@ -84,26 +72,27 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
         && group.Append(next).Sum(push => push.Put.Value!.Bytes.Length) <= MaxBytes
         && !(next.HasId && group.Exists(push => push.Put.Id == next.Put.Id));
 
+    /// <summary>Names the key that records the result of a request to a sequence for its retries.</summary>
+    public static Key ReceiptKeyOf(Key prefix, string request) =>
+        Key.From($"{Receipts}{IdempotencyKeys.ToOperationId(prefix, request)}");
+
     /// <returns>The result of each push.</returns>
     public async Task<Result<Outcome>[]> RunAsync()
     {
-        if (await engine.RestoreStateAsync(CancellationToken.None) is not { } restores)
-            return ForAll(new Outcome.NotApplied("No majority of the replicas answered in time."));
-        _floor = restores.FloorOfSequences(_caller.Application);
-        var plan = new TransactionPlan([_head], OnlyHead, (states, now) => new(Decide(states, now)))
+        if (await Head.PrepareAsync(_hasDelays) is { } unprepared) return ForAll(unprepared);
+        var plan = new TransactionPlan([Head.Key], OnlyHead, (states, now) => new(Decide(states, now)))
         {
-            MoreKeys = states => LastOf(states[0]) is { } last ? KeysAfter(last) : [],
+            MoreKeys = states => Head.LastIn(states[0]) is { } last ? KeysAfter(last) : [],
             Requests = [.. pushes.Where(push => push.HasId).Select(push => (push.Put, push.Caller.Arrival))],
         };
-        for (var tries = 0; tries < MaxTries; tries++)
+        for (var tries = 0; tries < SequenceHead.MaxTries; tries++)
         {
             var ended = await engine.TransactAsync(_caller, plan, CancellationToken.None);
             if (ended.Value is not Outcome.Committed) return ForAll(ended);
             if (!_isHeadBehind) return _results;
-            if (await FindHighestAsync() is { } failure) return ForAll(failure);
+            if (await Head.CatchUpAsync() is { } failure) return ForAll(failure);
         }
-        return ForAll(new Outcome.NotApplied(
-            $"Another program keeps writing the next keys of '{prefix}': add keys to a sequence only by pushing."));
+        return ForAll(Head.Overtaken);
     }
 
     private Result<Outcome>[] ForAll(Result<Outcome> result)
@@ -112,38 +101,28 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
         return _results;
     }
 
-    /// <returns>The position after which to continue; null if it is unknown, not a number, or too high.</returns>
-    private long? LastOf(KeyState head) =>
-        (head.Value is { } value ? SequenceKeys.PositionIn(value) : _highest) is { } last
-        && Math.Max(Math.Max(last, _floor), _highest ?? 0) is var highest and <= long.MaxValue - MaxPushes
-            ? highest
-            : null;
-
     /// <summary>
     /// The further keys to lock: an entry for each push, and then a retry record for each push that has an id.
     /// </summary>
     private List<Key> KeysAfter(long last) =>
     [
-        .. Enumerable.Range(1, pushes.Count).Select(i => Key.From(SequenceKeys.KeyAt(prefix.Text, last + i))),
-        .. pushes.Where(push => push.HasId)
-            .Select(push => Key.From($"{Receipts}{IdempotencyKeys.ToOperationId(prefix, $"{push.Put.Id}")}")),
+        .. pushes.Select((push, i) => Head.KeyAt(last + 1 + i, push.Put)),
+        .. pushes.Where(push => push.HasId).Select(push => ReceiptKeyOf(prefix, $"{push.Put.Id}")),
     ];
 
     private TransactionDecision Decide(IReadOnlyList<KeyState> states, UnixTime now)
     {
         var taken = Enumerable.Range(1, Math.Min(pushes.Count, states.Count - 1))
             .LastOrDefault(i => states[i].Value is not null);
-        _isHeadBehind = taken > 0 || (states[0].Value is null && _highest is null);
-        if (LastOf(states[0]) is not { } last)
+        _isHeadBehind = taken > 0 || Head.IsMissing(states[0]);
+        if (Head.LastIn(states[0]) is not { } last)
         {
-            ForAll(new Outcome.WrongType(
-                $"The key '{_head}' must hold the last position of the sequence, and leave room for more. Set it to "
-                + "that number, or delete it to continue after the highest key."));
+            ForAll(Head.Malformed);
             return TransactionDecision.None;
         }
         if (taken > 0)
         {
-            _highest = last + taken;
+            Head.NoteTaken(last + taken);
             return TransactionDecision.None;
         }
         var (updates, added, receipt) = (new List<KeyUpdate>(), 0, pushes.Count);
@@ -159,7 +138,9 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
                 _results[i] = refusal;
                 continue;
             }
-            updates.Add(new(++added, push.Put.Value, push.Put.ExpiringFrom(now).Expiry));
+            // A push moves up into the position that a retry leaves free, unless the locked keys are not all alike.
+            added = _hasDelays ? i + 1 : added + 1;
+            updates.Add(new(added, push.Put.Value, push.Put.ExpiringFrom(now).Expiry));
             if (push.HasId) updates.Add(new(receipt, null) { Receipt = ReceiptOf(last + added, push.Put) });
             _results[i] = new Outcome.Committed(0, true, last + added);
         }
@@ -188,31 +169,5 @@ internal sealed class SequenceTransaction(StoreEngine engine, Key prefix, List<P
         BinaryPrimitives.WriteInt64BigEndian(bytes, position);
         BinaryPrimitives.WriteUInt32BigEndian(bytes.AsSpan(sizeof(long)), put.Fingerprint);
         return new(bytes, Value.Binary);
-    }
-
-    /// <summary>
-    /// Finds the highest position among the existing keys. An import, or the restore of a prefix, creates entries
-    /// without updating the sequence's last position.
-    /// </summary>
-    /// <returns>The failure; null on success.</returns>
-    private async Task<Outcome?> FindHighestAsync()
-    {
-        var query = new ListQuery(prefix.Text, null, MaxPushes)
-        {
-            From = SequenceKeys.KeyAt(prefix.Text, _highest ??= 0),
-            To = SequenceKeys.KeyAt(prefix.Text, long.MaxValue),
-            Descending = true,
-        };
-        // Unrelated keys may sort among the entries. If too many do, give up: later attempts skip used positions.
-        for (var pages = 0; pages < MaxPushes; pages++)
-        {
-            var page = (await engine.ListAsync(_caller, query, CancellationToken.None)).OrThrow();
-            if (page.Error is { } error) return new Outcome.NotApplied(error);
-            var found = page.Keys.Max(listed => SequenceKeys.PositionOf(prefix.Text, listed.Key.Text));
-            _highest = found ?? _highest;
-            if (found is not null || page.Cursor is null) break;
-            query = query with { After = page.Cursor };
-        }
-        return null;
     }
 }

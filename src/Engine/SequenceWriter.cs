@@ -27,7 +27,7 @@ internal sealed class SequenceWriter(StoreEngine engine)
     /// <returns>The result. If it is Committed, its number is the new position.</returns>
     public Task<Result<Outcome>> PushAsync(Caller caller, Key prefix, Change put)
     {
-        var invalid = RefusalOf(put);
+        var invalid = RefusalOf(prefix, put);
         var refusal = engine.RefusalOf(caller, prefix, put) ?? KeyOf(caller, prefix.Text).Refusal ?? invalid;
         if (refusal is not null && (invalid is not null || !engine.MayHaveBeenApplied(caller, prefix, put)))
             return Task.FromResult<Result<Outcome>>(refusal);
@@ -38,10 +38,14 @@ internal sealed class SequenceWriter(StoreEngine engine)
         return push.Task;
     }
 
-    private static Refusal.Invalid? RefusalOf(Change put) => put switch
+    /// <summary>Checks the parts of a push that no limit of a node affects.</summary>
+    public static Refusal.Invalid? RefusalOf(Key prefix, Change put) => put switch
     {
         { Kind: not ChangeKind.Write } or { Value: null } => new("A push needs a value."),
         { Condition.Kind: not ConditionKind.Always } => new("A push takes no condition: its key is always new."),
+        { Delay.Ticks: not 0 }
+            when (QueueLimits.ProblemOfDelay(put.Delay) ?? JobKey.ProblemOfQueue(prefix.Text)) is { } problem =>
+            new(problem),
         _ => null,
     };
 
@@ -50,6 +54,7 @@ internal sealed class SequenceWriter(StoreEngine engine)
         group.RemoveAll(push => push.Waited > EngineLimits.EditTimeout && push.TrySetResult(Starved));
         if (group.Count == 0) return;
         var results = await new SequenceTransaction(engine, prefix, group).RunAsync();
+        engine.Claims.Wake(group[0].Caller, prefix.Text);
         foreach (var push in group) engine.Admission.Measured(push.Since, push.Put.Value!.Bytes.Length);
         var unnoted = new List<Push>();
         foreach (var (push, result) in group.Zip(results))

@@ -44,6 +44,9 @@ internal sealed class StoreEngine(
     /// </summary>
     public SequenceWriter Sequences => field ?? Interlocked.CompareExchange(ref field, new(this), null) ?? field;
 
+    /// <summary>Hands out the jobs of queues, and keeps the claims that wait for one.</summary>
+    public ClaimDispatcher Claims => field ?? Interlocked.CompareExchange(ref field, new(this), null) ?? field;
+
     /// <summary>
     /// The underlying store, without any checks, for the engine's operations that work with stored key names.
     /// </summary>
@@ -203,12 +206,16 @@ internal sealed class StoreEngine(
             if (ownsPermit) Admission.Listings.Leave();
         }
 
-        async ValueTask<ListResult> PageAsync(ListQuery asked)
-        {
-            if (caller.Application is null) return await store.ListAsync(asked, cancellation);
-            var range = new ApplicationRange(caller.Application);
-            return range.Plain(await store.ListAsync(range.Stored(asked), cancellation));
-        }
+        ValueTask<ListResult> PageAsync(ListQuery asked) => ListUncheckedAsync(caller, asked, cancellation);
+    }
+
+    /// <summary>Lists one page of the caller's key space, without checks, admission or the order of sequences.</summary>
+    internal async ValueTask<ListResult> ListUncheckedAsync(
+        Caller caller, ListQuery query, CancellationToken cancellation)
+    {
+        if (caller.Application is null) return await store.ListAsync(query, cancellation);
+        var range = new ApplicationRange(caller.Application);
+        return range.Plain(await store.ListAsync(range.Stored(query), cancellation));
     }
 
     /// <summary>
@@ -227,7 +234,23 @@ internal sealed class StoreEngine(
             : opening;
     }
 
-    public void Dispose() => Admission.Dispose();
+    public void Dispose()
+    {
+        Claims.Dispose();
+        Admission.Dispose();
+    }
+
+    /// <summary>Returns the time by which jobs are due, or a refusal while the nodes' clocks are unknown.</summary>
+    internal Result<UnixTime> Now() => time.GetUtcNow().ToUnixTimeMilliseconds() is > 0 and var now
+        ? new UnixTime(now)
+        : new Refusal.Unavailable("This node has not measured the clocks of a majority yet.");
+
+    /// <summary>Returns a new <see cref="JobKey.Tag"/>: a random number of this process, plus a counter.</summary>
+    internal ulong NextTag()
+    {
+        var id = ids.Next();
+        return unchecked(id.High + id.Low);
+    }
 
     internal static Key Stored(Caller caller, Key key) =>
         caller.Application is { } name ? Applications.Stored(name, key) : key;
@@ -337,7 +360,7 @@ internal sealed class StoreEngine(
     /// Whether the prefix may be a sequence, judging by the key that holds its last position. Keys that a program
     /// numbers itself need no second listing to fill gaps.
     /// </summary>
-    private async ValueTask<bool> IsSequenceAsync(Caller caller, string prefix, CancellationToken cancellation) =>
+    internal async ValueTask<bool> IsSequenceAsync(Caller caller, string prefix, CancellationToken cancellation) =>
         KeyOf(caller with { Rules = FrontEndRules.Default }, SequenceKeys.HeadOf(prefix), mustExist: false) is
         { Refusal: null, Value: var head }
         && await store.GetAsync(Stored(caller, head), Consistency.Linearizable, cancellation) is not ReadResult.Absent;

@@ -15,7 +15,7 @@ namespace OrleansKv.Grains;
 internal sealed class StoreGrain(
     StoreEngine engine, WatchPages watches, SharedReplies replies, IClusterView view,
     ISharedChangeFilter? filter = null)
-    : Grain, IStoreGrain, ITransactionGrain, ISharedChangeGrain, IIncomingGrainCallFilter
+    : Grain, IStoreGrain, ITransactionGrain, IQueueGrain, ISharedChangeGrain, IIncomingGrainCallFilter
 {
     /// <summary>The client of the call that has just begun. A method must read it before its first await.</summary>
     private Caller Client { get; set; } = ClientCalls.Client;
@@ -93,12 +93,31 @@ internal sealed class StoreGrain(
         var written = KeyWrite.From(ended.Result.ToResult());
         return new(written, ended.Succeeded, [.. ended.Results.Select(ResultOf)], ended.RefusedAt);
 
-        KeyOperation OperationOf(TransactionStep step) => new(KeyOf(step.Key), step.Change?.ToChange());
+        KeyOperation OperationOf(TransactionStep step) =>
+            new(KeyOf(step.Key), step.Change?.ToChange()) { Queue = step.Queue };
 
         static StepResult ResultOf(OperationResult result) => new(
             result.Read is { } read ? KeyRead.From(read) : null,
             result.Written is { } change ? KeyWrite.From(change.ToResult()) : null);
     }
+
+    public Task<JobsReply> ClaimAsync(ClaimCall call, CancellationToken cancellationToken) =>
+        QueueGrainCalls.ClaimAsync(new(engine, Client), call, watches.Stopping, cancellationToken);
+
+    public Task<KeyWrite> ChangeJobAsync(
+        JobAction action, string key, TimeSpan duration, string? idempotencyKey, CancellationToken cancellationToken)
+    {
+        if (!Enum.IsDefined(action)) throw new ArgumentException($"The action {action} is unknown.", nameof(action));
+        var job = JobKey.Parse(key) ?? throw new ArgumentException(JobKey.BadReceipt, nameof(key));
+        return QueueGrainCalls.ChangeJobAsync(
+            new(engine, Client), new(action, job, duration) { IdempotencyKey = idempotencyKey }, cancellationToken);
+    }
+
+    public Task<JobsReply> ListDeadLettersAsync(string queue, string? cursor, CancellationToken cancellationToken) =>
+        QueueGrainCalls.ListDeadLettersAsync(new(engine, Client), queue, cursor, cancellationToken);
+
+    public Task<QueueStatusReply> GetQueueStatusAsync(string queue, CancellationToken cancellationToken) =>
+        QueueGrainCalls.GetQueueStatusAsync(new(engine, Client), queue, cancellationToken);
 
     public async Task<KeyWrite> ClearAsync(CancellationToken cancellationToken)
     {

@@ -22,6 +22,9 @@ internal sealed class WatchPages(StoreEngine engine) : ILifecycleParticipant<ISi
     private readonly CancellationTokenSource _stopping = new();
     private int _calls;
 
+    /// <summary>Is canceled when the silo begins to stop, and all long polls must end.</summary>
+    public CancellationToken Stopping => _stopping.Token;
+
     /// <summary>
     /// Waits for the next page of a watch. It runs outside the grain's scheduler, so that watches do not delay other
     /// clients' calls.

@@ -47,6 +47,7 @@ public sealed class GenericClientTests : ApiTest
                 await node.SendAsync("PUT", $"{call.Target}&count=1", null, token);
             if (call.Path == "/_/tokens") await node.SendAsync("DELETE", "/_/tokens?name=web", null, token);
             if (call is { Method: "DELETE", Path: "/_/tokens" }) settings.Add(("web", Role.Read, []));
+            if (JobIn(call) is { } job) await node.SendAsync("PUT", $"/{job.Key}", Text("1"), token);
             var answer = await node.SendAsync(call.Method, call.Target, call.Body(), [.. call.Headers, token]);
             int[] ends = call.IsConditional ? [200, 201, 204, 304, 412] : [200, 201, 204];
             // OpenAPI cannot say that a change of nodes needs one of its parameters, or which exclude each other.
@@ -65,6 +66,11 @@ public sealed class GenericClientTests : ApiTest
         }
         Assert.True(count > 90, $"{count}");
     }
+
+    /// <summary>The claimed or dead job that a call names, if any.</summary>
+    private static JobKey? JobIn(GenericCall call) => call.Given
+        .Select(given => JobKey.FromReceipt(given.Value) ?? JobKey.OfDeadLetter("jobs/", given.Value))
+        .FirstOrDefault(job => job is not null);
 
     /// <summary>OpenAPI cannot say that one parameter depends on the value of another.</summary>
     private static bool HasUnusedParameter(string target) =>

@@ -27,6 +27,7 @@ public sealed class OpenApiTests : ApiTest
         await ProvokeTokensAsync();
         await ProvokePushesAsync();
         await ProvokeTakesAsync();
+        await ProvokeQueuesAsync();
         await ProvokeFloorsAsync();
         await ProvokeRestoresAsync();
         await ProvokeFoldersAsync();
@@ -282,6 +283,47 @@ public sealed class OpenApiTests : ApiTest
         await node.SendAsync("POST", Take);
         store.Failure = new InvalidOperationException();
         while ((await node.SendAsync("POST", Take)).Status != 429) store.Pages.Clear();
+    }
+
+    private async Task ProvokeQueuesAsync()
+    {
+        var memory = new MemoryStore(Clock);
+        await using var node = await ApiNode.StartAsync(memory, View, Clock);
+        var failing = new ScriptedStore();
+        await using var scripted = await ApiNode.StartAsync(failing, View, Clock);
+        await using var strict = await ApiNode.StartAsync(failing, View, Clock, l => l.MaxRequestsPerSecond = 1);
+        Outcome[] ends = [new Outcome.NotApplied("x"), new Outcome.Unknown("x"), new Outcome.InsufficientStorage("x")];
+        var job = new JobKey("q/", JobFolder.Dead, new(1), 1, 1, "job");
+        string[] requests =
+        [
+            "POST /_/claim?prefix=q/", "GET /_/queue?prefix=q/", "GET /_/dead?prefix=q/",
+            $"POST /_/ack?receipt={job.Receipt}", $"POST /_/nack?receipt={job.Receipt}",
+            $"POST /_/extend?receipt={job.Receipt}", $"POST /_/dead/retry?prefix=q/&id={job.Id}",
+            $"DELETE /_/dead?prefix=q/&id={job.Id}",
+        ];
+        foreach (var (method, target) in requests.Select(request => (request.Split(' ')[0], request.Split(' ')[1])))
+        {
+            await node.SendAsync("POST", "/clear");
+            await node.SendAsync(method, target);
+            await node.SendAsync(method, target + "&other");
+            await node.SendAsync(method, target + new string('x', 3000));
+            await node.SendAsync(method, target, null, ("Origin", "null"));
+            foreach (var key in new[] { "q/a", job.Key.Text }) await node.SendAsync("PUT", $"/{key}", Text("a"));
+            foreach (var end in ends)
+            {
+                (memory.BeforeChange, memory.BeforeTransaction) = (_ => end, _ => end);
+                await node.SendAsync(method, target);
+            }
+            (memory.BeforeChange, memory.BeforeTransaction) = (null, null);
+            await node.SendAsync(method, target);
+            failing.Failure = null;
+            failing.Pages.Enqueue(new([], null, "x"));
+            if (method == "GET") await scripted.SendAsync(method, target);
+            failing.Pages.Clear();
+            failing.Failure = new InvalidOperationException();
+            await scripted.SendAsync(method, target);
+            await Poll.UntilAsync("it is refused", async () => (await strict.SendAsync(method, target)).Status == 429);
+        }
     }
 
     private async Task ProvokeFloorsAsync()

@@ -66,7 +66,7 @@ public sealed class SafeguardTests : ApiTest
     [InlineData("PUT", "/k?name=x", "name")]
     [InlineData("GET", "/k?ifMatch=7", "ifMatch")]
     [InlineData("POST", "/k?op=touch&ttl=5&by=2", "by")]
-    [InlineData("POST", "/_/push?prefix=q/&delay=60", "delay")]
+    [InlineData("PUT", "/k?delay=60", "delay")]
     [InlineData("GET", "/_/keys?offset=1", "offset")]
     [InlineData("GET", "/_/keys?startAfter=page/a", "startAfter")]
     [InlineData("GET", "/_/apps/shop/_/keys?Prefix=a", "Prefix")]

@@ -48,6 +48,9 @@ internal static class BatchAnswer
             case { Read: ReadResult.Unavailable(var reason) }:
                 WriteProblem(json, ResultMap.Unavailable(reason), key);
                 break;
+            case { Written: Outcome.Committed committed } when item.Operation.Queue != QueueStep.None:
+                QueueItems.Write(json, item.Operation, committed);
+                break;
             case { Written: Outcome.Committed committed }:
                 json.WriteNumber("status"u8, ResultMap.StatusOf(change!.Operation, committed));
                 ResultJson.Write(json, key, change.Operation, committed.ToResult());

@@ -15,7 +15,8 @@ internal sealed record BatchItem(KeyOperation Operation, Condition Given = defau
     /// <summary>Parses and validates one operation.</summary>
     /// <param name="retries">What the batch's headers say about the retries of this operation.</param>
     public static Parsed<BatchItem> Parse(
-        ReadOnlySpan<byte> json, StoreEngine engine, Caller caller, ItemRetries retries = default)
+        ReadOnlySpan<byte> json, StoreEngine engine, Caller caller, ItemRetries retries = default,
+        bool isInTransaction = false)
     {
         var parsed = Members.Parse(json);
         if (parsed.Problem is { } noObject) return noObject;
@@ -23,12 +24,13 @@ internal sealed record BatchItem(KeyOperation Operation, Condition Given = defau
         var op = members.Text("op");
         if (op.Problem is { } noOp) return noOp;
         if (op.Value is null) return Problems.BadRequest($"The operation has no \"op\": use {Known}.");
+        if (op.Value is QueueItems.Push or QueueItems.Ack)
+            return isInTransaction
+                ? QueueItems.Parse(op.Value, members, engine, caller)
+                : Problems.BadRequest($"A batch has no '{op.Value}': use POST /_/{op.Value}, or a transaction.");
         if (!Allowed.TryGetValue(op.Value, out var known))
             return Problems.BadRequest($"The operation '{Quoted.Short(op.Value)}' is unknown: use {Known}.");
-        if (members.Unknown(known) is { } unknown)
-            return Problems.BadRequest(
-                $"\"{Quoted.Short(unknown)}\" is not allowed in a '{op.Value}' operation: "
-                + $"use {string.Join(", ", known)}.");
+        if (UnknownMember(op.Value, members, known) is { } unknown) return unknown;
         var operation = OperationTable.Find(op.Value);
         var key = KeyOf(members, engine, caller, mustExist: operation is null or { Deletes: true });
         if (key.Problem is { } noKey) return noKey;
@@ -43,6 +45,13 @@ internal sealed record BatchItem(KeyOperation Operation, Condition Given = defau
         if (id.Problem is { } noId) return noId;
         return new BatchItem(new(key.Value, id.Value?.Identify(key.Value, change.Value!) ?? change.Value), given.Value);
     }
+
+    /// <returns>The error for a member that the operation does not allow; null if there is none.</returns>
+    public static Problem? UnknownMember(string op, Members members, string[] known) =>
+        members.Unknown(known) is { } unknown
+            ? Problems.BadRequest(
+                $"\"{Quoted.Short(unknown)}\" is not allowed in a '{op}' operation: use {string.Join(", ", known)}.")
+            : null;
 
     private static string[] MembersOf(OperationInfo operation)
     {
@@ -64,7 +73,7 @@ internal sealed record BatchItem(KeyOperation Operation, Condition Given = defau
     }
 
     /// <param name="members">The operation's JSON members, already checked for names that it does not allow.</param>
-    private static Parsed<Change> ChangeOf(OperationInfo operation, Members members, Condition given, int maxValueBytes)
+    public static Parsed<Change> ChangeOf(OperationInfo operation, Members members, Condition given, int maxValueBytes)
     {
         var ttl = BatchMembers.TtlOf(members);
         if (ttl.Problem is { } noTtl) return noTtl;

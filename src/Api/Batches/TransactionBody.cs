@@ -57,7 +57,7 @@ internal sealed record TransactionBody(KeyCondition[] If, BatchItem[] Then, Batc
         : item.Operation;
 
     private static Parsed<BatchItem> Operation(ReadOnlySpan<byte> json, StoreEngine engine, Caller caller) =>
-        BatchItem.Parse(json, engine, caller) switch
+        BatchItem.Parse(json, engine, caller, isInTransaction: true) switch
         {
             { Value.Operation.Change.Fingerprint: > 0 } => Problems.BadRequest(
                 "An operation of a transaction has no \"idempotencyKey\": send one Idempotency-Key for all."),

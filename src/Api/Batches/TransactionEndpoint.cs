@@ -34,8 +34,10 @@ internal sealed class TransactionEndpoint(StoreEngine engine)
                 ? Problems.TooLong("transaction") with { Detail = reason }
                 : ResultMap.ProblemOf(outcome.Result)!;
         var (key, change) = items[at].Operation;
-        var problem = ResultMap.ProblemOf(outcome.Result, key, change!, items[at].Given)!;
-        return TransactionBody.At(problem, outcome.Succeeded ? "then" : "else", at, key);
+        var list = outcome.Succeeded ? "then" : "else";
+        return items[at].Operation.Queue == QueueStep.Ack
+            ? TransactionBody.At(ResultMap.StaleReceipt(), list, at)
+            : TransactionBody.At(ResultMap.ProblemOf(outcome.Result, key, change!, items[at].Given)!, list, at, key);
     }
 
     private static ValueTask SendAsync(ApiRequest request, TransactionOutcome outcome, BatchItem[] items)

@@ -26,7 +26,7 @@ internal static class ParameterAdvice
             + "deletes them", ["recurse", "recursive", "keys", "prefix", "rangeEnd"]),
         new(null, "each key has its own revisions; GET /{key}?rev=N reads one, and GET /_/history?name={key} lists "
             + "them", ["rev", "revision", "startRevision", "version"]),
-        new(null, "a change cannot be delayed", ["delay*"]),
+        new(null, "only a push or a nack can be delayed", ["delay*"]),
         new(null, NoDryRun, ["dryRun"]),
     ];
 

@@ -86,6 +86,10 @@ internal static class Problems
     public static Problem NoSuchKey(Key key) => new(
         StatusCodes.Status404NotFound, "no-such-key", "There is no such key", $"'{key}' has no value.");
 
+    public static Problem NoSuchDeadLetter() => new(
+        StatusCodes.Status404NotFound, "no-such-key", "There is no such key",
+        "The queue has no dead letter with this id. It may have been retried or deleted.");
+
     /// <summary>
     /// The result of a get in a retried transaction that has already committed. The results of gets are not stored.
     /// </summary>

@@ -63,6 +63,12 @@ internal static class ResultMap
             Extension = entry,
         };
 
+    public static Problem StaleReceipt() => ProblemOf(new Outcome.ConditionFailed(null))! with
+    {
+        Detail = "The receipt is stale: its job has been claimed again, released, acknowledged or deleted. Nothing was "
+            + "changed.",
+    };
+
     /// <summary>Reports the unknown outcome of a request that needs no idempotency key to be retried.</summary>
     public static Problem UnknownOutcome(string why) =>
         ProblemOf(new Outcome.Unknown(""))! with { Detail = $"{why} It is safe to send the request again." };

@@ -24,9 +24,12 @@ internal static class ChangeRequest
             return Problems.BadRequest("Specify when the key expires: ?ttl=<seconds>, or ?ttl=none for never.");
         var expiry = operation.Has(Takes.ExpiresAt) ? Ttl.ExpiryOf(query.Find("expiresAt"), ttl) : 0;
         if (expiry.Problem is { } noExpiry) return noExpiry;
+        var delay = Seconds.Of(query, "delay"); // only the route of a push admits it
+        if (delay.Problem is { } noDelay) return noDelay;
         var idempotency = IdempotencyHeaders.Of(headers, query);
         if (idempotency.Problem is { } noId) return noId;
         var change = operation.NewChange(given.Value, value, by.Value, ttl ?? 0, expiry.Value);
+        if (delay.Value is { } hidden) change = change with { Delay = hidden };
         return (idempotency.Value?.Identify(key, change) ?? change, given.Value);
     }
 

@@ -59,7 +59,7 @@ internal sealed record ListRequest(ListQuery Query, bool WithValues)
             : Problems.BadRequest($"The query parameter '{name}' must be a key. {error.Message()}");
     }
 
-    private static Parsed<string?> AfterOf(Parsed<string?> cursor)
+    public static Parsed<string?> AfterOf(Parsed<string?> cursor)
     {
         if (cursor.Problem is not null || cursor.Value is null) return cursor;
         if (cursor.Value == "") return (string?)null; // the first page, also in reverse order

@@ -94,7 +94,33 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
         string prefix, KeyChange put, TimeSpan maxWait, CancellationToken cancellation) =>
         TryAsync<KeyWrite, WriteResult>(
             (store, stop) => store.PushAsync(prefix, put, stop), write => Classify(put, write), maxWait, cancellation,
-            leavesOpen: LeavesOpen);
+            via: put.Deadline == 0 ? RouteToOwner(prefix, maxWait) : null, leavesOpen: LeavesOpen);
+
+    /// <remarks>All pushes and claims of a queue go to one node, where they share transactions.</remarks>
+    public Task<Attempt<JobsReply>> ClaimAsync(ClaimRequest claim, TimeSpan maxWait, CancellationToken cancellation) =>
+        TryAsync<JobsReply, JobsReply>(
+            (store, stop) => store.AsReference<IQueueGrain>().ClaimAsync(ClaimCall.From(claim), stop),
+            reply => AttemptOf(reply, reply.Failure), maxWait, cancellation, claim.Wait,
+            via: RouteToOwner(claim.Queue, maxWait), leavesOpen: reply => reply.Jobs.Length == 0);
+
+    public Task<Attempt<WriteResult>> ChangeJobAsync(
+        JobChange change, TimeSpan maxWait, CancellationToken cancellation) =>
+        TryAsync<KeyWrite, WriteResult>(
+            (store, stop) => store.AsReference<IQueueGrain>()
+                .ChangeJobAsync(change.Action, change.Job.Key.Text, change.Duration, change.IdempotencyKey, stop),
+            Classify, maxWait, cancellation, leavesOpen: LeavesRevisionOpen);
+
+    public Task<Attempt<JobsReply>> ListDeadLettersAsync(
+        string queue, string? cursor, TimeSpan maxWait, CancellationToken cancellation) =>
+        TryAsync<JobsReply, JobsReply>(
+            (store, stop) => store.AsReference<IQueueGrain>().ListDeadLettersAsync(queue, cursor, stop),
+            reply => AttemptOf(reply, reply.Failure), maxWait, cancellation);
+
+    public Task<Attempt<QueueStatusReply>> QueueStatusAsync(
+        string queue, TimeSpan maxWait, CancellationToken cancellation) =>
+        TryAsync<QueueStatusReply, QueueStatusReply>(
+            (store, stop) => store.AsReference<IQueueGrain>().GetQueueStatusAsync(queue, stop),
+            reply => AttemptOf(reply, reply.Failure), maxWait, cancellation);
 
     /// <param name="routingKey">The key whose owner should run the transaction; null for the usual route.</param>
     public Task<Attempt<TransactionResult>> TransactAsync(
@@ -299,10 +325,17 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
             ? new Attempt<WriteResult>.Answered(write.ToResult(), false)
             : Classify(write);
 
-    private static Attempt<WriteResult> Classify(KeyWrite write) => write.ToResult() switch
+    private static Attempt<WriteResult> Classify(KeyWrite write) => AttemptOf(write.ToResult(), write);
+
+    /// <param name="write">The outcome in the reply; null stands for success.</param>
+    private static Attempt<T> AttemptOf<T>(T reply, KeyWrite? write) => write switch
     {
-        WriteResult.NotApplied refused => Attempt<WriteResult>.NotServed(refused.Reason, write.IsOverloaded),
-        WriteResult.Unknown { IsForgotten: false } unknown => new Attempt<WriteResult>.Lost(unknown.Reason),
-        var result => new Attempt<WriteResult>.Answered(result, result is WriteResult.Committed or WriteResult.Unknown),
+        null or { Kind: WriteKind.Committed } => new Attempt<T>.Answered(reply, true),
+        _ => write.ToResult() switch
+        {
+            WriteResult.NotApplied refused => Attempt<T>.NotServed(refused.Reason, write.IsOverloaded),
+            WriteResult.Unknown { IsForgotten: false } unknown => new Attempt<T>.Lost(unknown.Reason),
+            var result => new Attempt<T>.Answered(reply, result is WriteResult.Unknown),
+        },
     };
 }

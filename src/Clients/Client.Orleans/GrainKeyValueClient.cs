@@ -6,7 +6,7 @@ using OrleansKv.Grains;
 namespace OrleansKv.Client;
 
 /// <summary>The client over Orleans, through the store grain of a connected node.</summary>
-internal sealed class GrainKeyValueClient : IChangeClient
+internal sealed class GrainKeyValueClient : IChangeClient, IQueueClient
 {
     /// <summary>The most keys in a page that includes values. With the largest values, the message is 32 MiB.</summary>
     private const int KeysWithValues = 32;
@@ -55,6 +55,36 @@ internal sealed class GrainKeyValueClient : IChangeClient
         await SendAsync("push", SequenceCalls.Prepare(prefix, value, options).Identified(), _store.PushAsync,
             cancellationToken).ConfigureAwait(false);
 
+    public async Task<ClaimedJob?> SendAsync(ClaimRequest request, CancellationToken cancellationToken)
+    {
+        var (start, age) = (_time.GetTimestamp(), new RepeatAge(_time));
+        var ended = await _calls.RunAsync<JobsReply>(
+            request.AsOperation(),
+            (p, c) => age.TryAsync(since => _store.ClaimAsync(request.After(_time.GetElapsedTime(start), since), p, c)),
+            cancellationToken).ConfigureAwait(false);
+        if (ended is not RetryResult<JobsReply>.Answered(var reply, _))
+            throw QueueCalls.ExceptionOf(ended.Unanswered, request.Queue);
+        if (reply.Failure is { } failure) throw QueueCalls.ExceptionOf(failure.ToResult(), request.Queue);
+        return reply.Jobs is [var job] ? job.ToClaimed() : null;
+    }
+
+    public Task<WriteResult> SendAsync(JobChange change, CancellationToken cancellationToken) =>
+        _calls.WriteAsync(change.AsOperation(), (p, c) => _store.ChangeJobAsync(change, p, c), cancellationToken);
+
+    public async Task<QueueStatus> ReadStatusAsync(string queue, CancellationToken cancellationToken) =>
+        StoreCalls.AnswerOf(await _calls.RunAsync<QueueStatusReply>(
+            new("queue", Repetition.Read), (p, c) => _store.QueueStatusAsync(queue, p, c), cancellationToken)
+            .ConfigureAwait(false)).ToStatus();
+
+    public async Task<DeadLetterPage> ReadDeadLettersAsync(
+        string queue, string? cursor, CancellationToken cancellationToken)
+    {
+        var page = StoreCalls.AnswerOf(await _calls.RunAsync<JobsReply>(
+            new("list", Repetition.Read), (p, c) => _store.ListDeadLettersAsync(queue, cursor, p, c), cancellationToken)
+            .ConfigureAwait(false));
+        return new([.. page.Jobs.Select(job => job.ToDeadLetter())], page.Cursor);
+    }
+
     public Task<WriteResult> TryClearAsync(CancellationToken cancellationToken = default) =>
         _calls.ClearAsync(cancellationToken);
 
@@ -74,8 +104,9 @@ internal sealed class GrainKeyValueClient : IChangeClient
         var (prepared, age) = (new PreparedTransaction(transaction), new RepeatAge(_time));
         var call = new TransactionCall(
             [.. prepared.If.Select(test => TransactionStep.From(test.Key, new(default, null, test.Condition)))],
-            [.. prepared.Then.Select(step => TransactionStep.From(step.Key, step.Change))],
-            [.. prepared.Else.Select(step => TransactionStep.From(step.Key, step.Change))], prepared.IdempotencyKey)
+            [.. prepared.Then.Select(step => TransactionStep.From(step.Key, step.Change, step.Queue))],
+            [.. prepared.Else.Select(step => TransactionStep.From(step.Key, step.Change, step.Queue))],
+            prepared.IdempotencyKey)
         {
             KeepsReceipt = prepared.KeepsReceipt,
         };

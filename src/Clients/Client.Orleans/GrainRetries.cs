@@ -60,7 +60,7 @@ internal sealed class GrainRetries(IServiceProvider services) : IOutgoingGrainCa
     {
         // An attempt has set its context. Orleans' own calls, such as the one that cancels another, have not.
         var isOfAttempt = GrainAttempts.IsAttempt
-            && context.Grain is IStoreGrain or ITransactionGrain or ISharedChangeGrain;
+            && context.Grain is IStoreGrain or ITransactionGrain or IQueueGrain or ISharedChangeGrain;
         if (_isOfStore && !isOfAttempt) StoreContext.Replace(dataId: null);
         var handled = context.Grain switch
         {

@@ -12,6 +12,9 @@ public abstract record BatchOperation(string Key)
     internal virtual PreparedOperation Prepare() =>
         throw new ArgumentException($"{GetType().Name} is not an operation of a batch.");
 
+    /// <inheritdoc cref="Prepare"/>
+    internal virtual PreparedOperation PrepareForTransaction() => Prepare();
+
     /// <summary>Reads the key, linearizably.</summary>
     public sealed record Get(string Key) : BatchOperation(Key)
     {
@@ -67,5 +70,29 @@ public abstract record BatchOperation(string Key)
     {
         internal override PreparedOperation Prepare() =>
             PreparedOperation.Of(OperationTable.Append, Key, Options, Value);
+    }
+
+    /// <summary>
+    /// Adds a job to a queue, if and when its <see cref="Transaction"/> commits. The Number of the committed result is
+    /// its position. A batch cannot have this operation.
+    /// </summary>
+    /// <param name="Key">The prefix of the queue or sequence, such as "jobs/".</param>
+    /// <param name="Value">The job.</param>
+    /// <param name="Options">The delay and the time to live.</param>
+    public sealed record Push(string Key, Value Value, WriteOptions? Options = null) : BatchOperation(Key)
+    {
+        internal override PreparedOperation PrepareForTransaction() =>
+            SequenceCalls.Prepare(Key, Value, Options) with { Queue = QueueStep.Push };
+    }
+
+    /// <summary>
+    /// Acknowledges a claimed job, if and when its <see cref="Transaction"/> commits. If the receipt is stale, the
+    /// condition fails, and the transaction changes nothing. A batch cannot have this operation.
+    /// </summary>
+    /// <param name="Receipt">The <see cref="ClaimedJob.Receipt"/> of the claim. It also serves as the Key.</param>
+    public sealed record Ack(string Receipt) : BatchOperation(Receipt)
+    {
+        internal override PreparedOperation PrepareForTransaction() =>
+            new(QueueCalls.JobOf(Receipt).Key, Change.Delete(default)) { Queue = QueueStep.Ack };
     }
 }

@@ -62,6 +62,61 @@ public interface IKeyValueClient
         throw new NotSupportedException($"{GetType().Name} does not implement {nameof(TryPushAsync)}.");
 
     /// <summary>
+    /// Claims the next due job of a queue. No other worker gets the job until its lease ends; then it is delivered
+    /// again, unless it was acknowledged. The client's retries never claim a second job.
+    /// </summary>
+    /// <param name="queue">The prefix that the jobs were pushed to, such as "jobs/".</param>
+    /// <returns>Null if no job was due within <see cref="ClaimOptions.Wait"/>.</returns>
+    /// <exception cref="KeyValueException">
+    /// The claim failed, or its outcome is unknown. A job that it may have claimed is delivered again after its lease.
+    /// </exception>
+    Task<ClaimedJob?> ClaimAsync(
+        string queue, ClaimOptions? options = null, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(ClaimAsync)}.");
+
+    /// <summary>Acknowledges that a claimed job is done, which deletes it. It is safe to call this again.</summary>
+    /// <param name="receipt">The <see cref="ClaimedJob.Receipt"/> of the claim.</param>
+    /// <returns>False if the receipt is stale, as when the job has been claimed again. Nothing was changed.</returns>
+    /// <exception cref="KeyValueException">The change did not commit, or its outcome is unknown.</exception>
+    Task<bool> AckAsync(string receipt, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(AckAsync)}.");
+
+    /// <summary>
+    /// Releases a claimed job that has failed. It is due again after the delay, or becomes a dead letter immediately if
+    /// this was its last attempt.
+    /// </summary>
+    /// <inheritdoc cref="AckAsync" path="/*[not(self::summary)]"/>
+    Task<bool> NackAsync(string receipt, TimeSpan delay = default, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(NackAsync)}.");
+
+    /// <summary>Makes a job's lease last at least this long from now. The receipt stays the same.</summary>
+    /// <inheritdoc cref="AckAsync" path="/*[not(self::summary)]"/>
+    Task<bool> ExtendAsync(string receipt, TimeSpan lease, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(ExtendAsync)}.");
+
+    /// <summary>Counts a queue's jobs in each state. The time that this takes grows with their number.</summary>
+    /// <exception cref="StoreUnavailableException">No node answered in time.</exception>
+    Task<QueueStatus> GetQueueStatusAsync(string queue, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(GetQueueStatusAsync)}.");
+
+    /// <summary>Lists a queue's dead letters, oldest first. Pages are fetched during the enumeration.</summary>
+    /// <exception cref="StoreUnavailableException">No node answered a page in time.</exception>
+    IAsyncEnumerable<DeadLetter> ListDeadLettersAsync(string queue, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(ListDeadLettersAsync)}.");
+
+    /// <summary>Makes a dead letter due again. Its attempts start again at 1.</summary>
+    /// <param name="id">The <see cref="DeadLetter.Id"/> from the list.</param>
+    /// <returns>False if the queue has no such dead letter.</returns>
+    /// <exception cref="KeyValueException">The change did not commit, or its outcome is unknown.</exception>
+    Task<bool> RetryDeadLetterAsync(string queue, string id, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(RetryDeadLetterAsync)}.");
+
+    /// <summary>Deletes a dead letter.</summary>
+    /// <inheritdoc cref="RetryDeadLetterAsync" path="/*[not(self::summary)]"/>
+    Task<bool> DeleteDeadLetterAsync(string queue, string id, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType().Name} does not implement {nameof(DeleteDeadLetterAsync)}.");
+
+    /// <summary>
     /// Deletes every key atomically. The client's retries never delete keys that were written after the clear took
     /// effect.
     /// </summary>

@@ -13,6 +13,9 @@ internal readonly record struct PreparedOperation(
     /// </summary>
     public Condition Given { get; private init; }
 
+    /// <summary>Whether the change is a push or an acknowledgment, which only a transaction may have.</summary>
+    public QueueStep Queue { get; init; }
+
     /// <param name="timeToLive">
     /// The time to live for an operation that sets the expiry; other operations take it from the options.
     /// </param>
@@ -32,6 +35,8 @@ internal readonly record struct PreparedOperation(
                 $"A {operation.CallName} takes no TimeToLive in its options. "
                 + (operation.NeedsTtl ? "Pass it as the argument timeToLive." : "To delete later, use TouchAsync."),
                 nameof(options));
+        if (given.Delay != TimeSpan.Zero)
+            throw new ArgumentException($"A {operation.CallName} takes no Delay: only a push does.", nameof(options));
         OptionChecks.CheckTimeToLive(timeToLive, nameof(timeToLive));
         var ttl = (operation.NeedsTtl ? timeToLive : given.TimeToLive)?.TotalMilliseconds ?? 0;
         var change = operation.NewChange(

@@ -130,7 +130,7 @@ internal sealed class PreparedTransaction
     private PreparedOperation Operation(BatchOperation operation)
     {
         ArgumentNullException.ThrowIfNull(operation);
-        var prepared = operation.Prepare().Within(Deadline);
+        var prepared = operation.PrepareForTransaction().Within(Deadline);
         if (prepared.IdempotencyKey is not null)
             throw new ArgumentException("An operation has no idempotency key of its own: give the transaction one.");
         return prepared.Change is not { } change ? prepared : prepared with

@@ -33,8 +33,13 @@ public static class SequenceCalls
     {
         ArgumentNullException.ThrowIfNull(prefix);
         if (SequenceKeys.ProblemOf(prefix) is { } problem) throw new ArgumentException(problem, nameof(prefix));
-        return options is null or { Condition.Kind: ConditionKind.Always }
-            ? PreparedOperation.Of(OperationTable.Put, prefix, options, value)
-            : throw new ArgumentException("A push takes no condition: its key is always new.", nameof(options));
+        if (options is { Condition.Kind: not ConditionKind.Always })
+            throw new ArgumentException("A push takes no condition: its key is always new.", nameof(options));
+        if (options is not { Delay: { Ticks: not 0 } delay })
+            return PreparedOperation.Of(OperationTable.Put, prefix, options, value);
+        if (JobKey.ProblemOfQueue(prefix) is { } noQueue) throw new ArgumentException(noQueue, nameof(prefix));
+        if (QueueLimits.ProblemOfDelay(delay) is { } noDelay) throw new ArgumentException(noDelay, nameof(options));
+        var put = PreparedOperation.Of(OperationTable.Put, prefix, options with { Delay = default }, value);
+        return put with { Change = put.Change! with { Delay = delay } };
     }
 }

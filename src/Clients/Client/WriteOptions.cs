@@ -19,6 +19,11 @@ public sealed record WriteOptions
     public TimeSpan? TimeToLive { get; init; }
 
     /// <summary>
+    /// For a push, how long until a worker can claim the job, at most 100 years. Every other change rejects it.
+    /// </summary>
+    public TimeSpan Delay { get; init; }
+
+    /// <summary>
     /// An absolute expiry time. Unlike a time to live, it does not depend on when the request arrives.
     /// </summary>
     internal DateTimeOffset? ExpiresAt { get; init; }

@@ -34,8 +34,10 @@ internal sealed record TransactionCall(
 [GenerateSerializer, Immutable, Alias("OrleansKv.TransactionStep")]
 internal sealed record TransactionStep([property: Id(0)] string Key, [property: Id(1)] KeyChange? Change)
 {
-    public static TransactionStep From(Key key, Change? change) =>
-        new(key.Text, change is null ? null : KeyChange.From(change with { Id = new(0, 1) }));
+    [Id(2)] public QueueStep Queue { get; init; }
+
+    public static TransactionStep From(Key key, Change? change, QueueStep queue = QueueStep.None) =>
+        new(key.Text, change is null ? null : KeyChange.From(change with { Id = new(0, 1) })) { Queue = queue };
 }
 
 /// <summary>How a transaction ended, in the form sent between processes.</summary>

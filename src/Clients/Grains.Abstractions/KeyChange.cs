@@ -62,6 +62,9 @@ public sealed class KeyChange
     /// <summary>Whether the answer is stored for ten minutes, because the caller may repeat the call.</summary>
     [Id(14)] internal bool KeepsReceipt { get; init; }
 
+    /// <summary>For a push, the milliseconds until its job is due; otherwise 0.</summary>
+    [Id(15)] internal long Delay { get; init; }
+
     /// <summary>A copy of this change, marked as a retry.</summary>
     /// <param name="age">The time since the first attempt was sent.</param>
     public KeyChange Repeated(TimeSpan age) => new()
@@ -80,6 +83,7 @@ public sealed class KeyChange
         Kind = Kind,
         By = By,
         Ttl = Ttl,
+        Delay = Delay,
         Age = Math.Max(1, (long)Math.Ceiling(age.TotalMilliseconds)),
     };
 
@@ -98,6 +102,7 @@ public sealed class KeyChange
         Kind = (byte)change.Kind,
         By = change.By,
         Ttl = change.TimeToLive.WholeMilliseconds(),
+        Delay = change.Delay.WholeMilliseconds(),
         Age = change.RepeatAge.WholeMilliseconds(),
         KeepsReceipt = change.KeepsReceipt,
     };
@@ -135,6 +140,7 @@ public sealed class KeyChange
             By = By,
             Expiry = new(ExpiresAt),
             TimeToLive = Durations.FromMilliseconds(Ttl),
+            Delay = Durations.FromMilliseconds(Delay),
             Fingerprint = Fingerprint,
             RepeatAge = Durations.FromMilliseconds(Age),
             KeepsReceipt = KeepsReceipt && Fingerprint != 0,

@@ -111,6 +111,9 @@ internal sealed record KeyState(Value? Value, long Revision, UnixTime Expiry, Ke
     /// </summary>
     public Value? Receipt { get; init; }
 
+    /// <summary>Roughly when the key's last change was made; none if that was not recorded.</summary>
+    public UnixTime ChangedAt { get; init; }
+
     /// <summary>
     /// The ids of those <see cref="TransactionPlan.Requests"/> whose stored result may have been cleared or erased.
     /// </summary>

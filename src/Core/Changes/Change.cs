@@ -43,6 +43,9 @@ internal sealed record Change
     /// </summary>
     public TimeSpan TimeToLive { get; init; }
 
+    /// <summary>For a push, how long its job is hidden from workers. Zero for every other change.</summary>
+    public TimeSpan Delay { get; init; }
+
     /// <summary>
     /// How long before this attempt the first one was sent, by the client's monotonic clock. Zero if this is the first
     /// attempt, or if the client reports no age.
@@ -89,8 +92,8 @@ internal sealed record Change
         ?? throw new InvalidOperationException($"The kind {Kind} is unknown.");
 
     /// <summary>Computes the <see cref="Fingerprint"/> for a change whose id comes from a client.</summary>
-    internal uint HashOfRequest() =>
-        IdempotencyKeys.Fingerprint(Condition, Value, Expiry.Add(TimeToLive).Milliseconds, Kind, By);
+    internal uint HashOfRequest() => IdempotencyKeys.Fingerprint(
+        Condition, Value, Expiry.Add(TimeToLive).Milliseconds, Kind, By + Delay.WholeMilliseconds());
 
     /// <summary>This change with an absolute expiry.</summary>
     /// <param name="start">The time from which the time to live counts.</param>

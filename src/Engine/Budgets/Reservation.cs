@@ -55,6 +55,21 @@ internal sealed class Reservation(Admission admission, ClientId client, WorkLimi
         if (_hasRequestPermit) admission.Requests.Return(client);
     }
 
+    /// <summary>
+    /// Stops counting a request that now waits for an event, so that it does not shut out other requests. It can still
+    /// reserve memory for its response.
+    /// </summary>
+    public void Suspend()
+    {
+        lock (_gate)
+        {
+            if (_hasEnded || !_hasRequestPermit) return;
+            _hasRequestPermit = false;
+        }
+        place?.Dispose();
+        admission.Requests.Return(client);
+    }
+
     /// <summary>Reserves memory even beyond the limit, for a response that can no longer be refused.</summary>
     public void Take(long bytes)
     {

@@ -48,6 +48,16 @@ internal sealed record Caller(Grant Grant, FrontEndRules Rules)
     /// <summary>Returns this caller with only the storage format's limits on keys and values.</summary>
     public Caller WithoutNodeLimits() => this with { Rules = Rules with { HasNodeLimits = false } };
 
+    /// <summary>
+    /// Returns an unrestricted caller in the same application, for keys that the engine chooses itself. Check this
+    /// caller's own permission first.
+    /// </summary>
+    internal Caller Unrestricted() => new(Grant.Everything(Grant.Holder), FrontEndRules.Default)
+    {
+        Application = Application,
+        Arrival = Arrival,
+    };
+
     /// <summary>Reserves memory for a part of the response; returns false if the budget is exhausted.</summary>
     internal bool TryTake(long bytes) => Reservation?.TryTake(bytes) ?? true;
 

@@ -55,10 +55,37 @@ internal readonly struct AdmittedCalls(StoreEngine engine, Caller caller)
         using var room = TryEnter(Demand.Write(Math.Min(bytes, Limits.ValueBytes)));
         return Counted(
             room is null ? Overloaded : await engine.TransactAsync(In(room), request, ChargeOf, cancellation));
-
-        // These front ends do not copy a value into their response, so it is charged only once.
-        static long ChargeOf(Value value) => BytesOf(value) / Reservation.Copies;
     }
+
+    public async ValueTask<Result<ClaimOutcome>> ClaimAsync(ClaimRequest request, CancellationToken cancellation)
+    {
+        using var room = TryEnter(Demand.Write(0));
+        return Counted(room is null ? Overloaded : await engine.ClaimAsync(In(room), request, ChargeOf, cancellation));
+    }
+
+    public async ValueTask<Result<Outcome>> ChangeJobAsync(JobChange change, CancellationToken cancellation)
+    {
+        using var room = TryEnter(Demand.Write(0));
+        return Counted(room is null ? Overloaded : await engine.ChangeJobAsync(In(room), change, cancellation));
+    }
+
+    public async ValueTask<Result<QueueStatus>> QueueStatusAsync(string queue, CancellationToken cancellation)
+    {
+        using var room = TryEnter(Demand.Read);
+        return Counted(room is null ? Overloaded : await engine.QueueStatusAsync(In(room), queue, cancellation));
+    }
+
+    public async ValueTask<Result<DeadLetterPage>> ListDeadLettersAsync(
+        string queue, string? after, CancellationToken cancellation)
+    {
+        using var room = TryEnter(Demand.Read);
+        return Counted(room is null
+            ? Overloaded
+            : await engine.ListDeadLettersAsync(In(room), queue, after, Limits.PageKeys, ChargeOf, cancellation));
+    }
+
+    /// <summary>These front ends do not copy a value into their response, so it is charged only once.</summary>
+    private static long ChargeOf(Value value) => BytesOf(value) / Reservation.Copies;
 
     private static long BytesOf(Value? value) => value?.Bytes.Length ?? 0;
 

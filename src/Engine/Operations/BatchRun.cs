@@ -95,7 +95,11 @@ internal sealed class BatchRun(StoreEngine engine, Caller caller, Func<Value, lo
 
 /// <summary>A read or a change of one key, in a batch or a transaction.</summary>
 /// <param name="Change">The change; null for a read.</param>
-internal readonly record struct KeyOperation(Key Key, Change? Change);
+internal readonly record struct KeyOperation(Key Key, Change? Change)
+{
+    /// <summary>Whether the change is a push or an acknowledgment, which only a transaction may have.</summary>
+    public QueueStep Queue { get; init; }
+}
 
 /// <summary>The result of one operation: a refusal, a read result or a write result.</summary>
 internal readonly record struct OperationResult(Refusal? Refusal, ReadResult? Read = null, Outcome? Written = null);

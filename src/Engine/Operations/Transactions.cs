@@ -22,7 +22,7 @@ internal static class Transactions
                 return refusal;
         }
         var run = new Run(engine, caller, request, bytesOf) { RefusalIfNew = refusal };
-        var ended = await engine.TransactAsync(caller, run.Plan(), cancellation);
+        var ended = await run.CommitAsync(cancellation);
         if ((ended.Refusal ?? (ended.Value is Outcome.Committed { Value: null } ? run.Refusal : null)) is { } late)
             return late;
         return ended.Value switch
@@ -64,11 +64,18 @@ internal static class Transactions
 
     private static Refusal? RefusalOfKeys(StoreEngine engine, Caller caller, TransactionRequest request)
     {
-        foreach (var (key, change) in request.Then.Concat(request.Else))
-            if (change is not null && engine.RefusalOf(caller, key, change) is { } refusal)
+        foreach (var step in request.Operations)
+            if (RefusalOfChange(step) is { } refusal)
                 return refusal;
-        return request.If.Select(test => test.Key).Concat(request.Then.Concat(request.Else).Select(step => step.Key))
-            .Select(key => engine.RefusalOf(caller, key, mustExist: true)).FirstOrDefault(found => found is not null);
+        var named = request.Operations.Where(step => step.Queue == QueueStep.None).Select(step => step.Key);
+        return request.If.Select(test => test.Key).Concat(named)
+            .Select(key => engine.RefusalOf(caller, key, mustExist: true)).FirstOrDefault(found => found is not null)
+            ?? QueueSteps.RefusalOfSize(request);
+
+        Refusal? RefusalOfChange(KeyOperation step) =>
+            step.Queue != QueueStep.None ? QueueSteps.RefusalOf(engine, caller, step)
+            : step.Change is { } change ? engine.RefusalOf(caller, step.Key, change)
+            : null;
     }
 
     private sealed class Run(StoreEngine engine, Caller caller, TransactionRequest request, Func<Value, long> bytesOf)
@@ -77,6 +84,9 @@ internal static class Transactions
 
         /// <summary>The memory that earlier evaluations of the transaction have reserved for the response.</summary>
         private long _reserved;
+
+        /// <summary>Null if the transaction has no push and no acknowledgment.</summary>
+        private QueueSteps? _queues;
 
         /// <summary>The outcome of the latest evaluation of the transaction.</summary>
         public TransactionOutcome? Decided { get; private set; }
@@ -89,15 +99,37 @@ internal static class Transactions
         /// <summary>The refusal that applies unless an earlier attempt has committed; null if there is none.</summary>
         public Refusal? RefusalIfNew { get; init; }
 
-        public TransactionPlan Plan()
+        public async ValueTask<Result<Outcome>> CommitAsync(CancellationToken cancellation)
         {
-            var operations = request.Then.Concat(request.Else).ToList();
-            foreach (var key in request.If.Select(test => test.Key).Concat(operations.Select(step => step.Key)))
-                _indexes.TryAdd(key, _indexes.Count);
-            var written = operations.Where(step => step.Change is not null).Select(step => _indexes[step.Key]);
-            var plan =
-                new TransactionPlan([.. _indexes.Keys], written.ToHashSet(), (found, now) => new(Decide(found, now)));
-            if (request.If.Count > 0 && request.Else.All(step => step.Change is null))
+            var plan = Plan();
+            if (_queues is null) return await engine.TransactAsync(caller, plan, cancellation);
+            if (await _queues.PrepareAsync() is { } unprepared) return unprepared;
+            for (var tries = 1; ; tries++)
+            {
+                // The client's own keys have been checked, and the engine has chosen the others.
+                var ended = await engine.TransactAsync(caller.WithoutNodeLimits(), plan, cancellation);
+                if (ended.Value is not Outcome.Committed { Value: null }) return ended;
+                _queues.WakeWorkers();
+                if (_queues.Behind is not { } head) return ended;
+                if (tries == SequenceHead.MaxTries * _queues.Sequences) return head.Overtaken;
+                if (await head.CatchUpAsync() is { } failure) return failure;
+            }
+        }
+
+        private TransactionPlan Plan()
+        {
+            foreach (var test in request.If) _indexes.TryAdd(test.Key, _indexes.Count);
+            var written = new HashSet<int>();
+            foreach (var step in request.Operations)
+                foreach (var key in QueueSteps.KeysOf(step))
+                {
+                    _indexes.TryAdd(key, _indexes.Count, out var index);
+                    if (step.Change is not null) written.Add(index);
+                    if (step.Queue != QueueStep.None) _queues ??= new(engine, caller, request, _indexes);
+                }
+            var plan = new TransactionPlan([.. _indexes.Keys], written, (found, now) => new(Decide(found, now)));
+            if (_queues is not null) plan = plan with { MoreKeys = _queues.FurtherKeys };
+            else if (request.If.Count > 0 && request.Else.All(step => step.Change is null))
                 plan = plan with { IsOutdated = IsOutdated };
             return request.Idempotency is not { } given ? plan : plan with
             {
@@ -115,8 +147,10 @@ internal static class Transactions
         private bool HasNotRun(IReadOnlyList<KeyOperation> list, Func<int, bool> isUntouched)
         {
             var changes = list.Where(step => step.Change is not null).ToList();
-            return changes.TrueForAll(step => isUntouched(_indexes[step.Key]))
-                || changes.Exists(step => !MayFindNothing(step.Change!) && isUntouched(_indexes[step.Key]));
+            return changes.TrueForAll(IsUntouched)
+                || changes.Exists(step => !MayFindNothing(step) && IsUntouched(step));
+
+            bool IsUntouched(KeyOperation step) => isUntouched(_indexes[QueueSteps.KeysOf(step)[0]]);
         }
 
         private bool IsOutdated(Func<int, RevisionHint> revisionOf) => request.If.Any(test =>
@@ -126,6 +160,7 @@ internal static class Transactions
         private TransactionDecision Decide(IReadOnlyList<KeyState> found, UnixTime now)
         {
             Refusal = RefusalIfNew;
+            _queues?.Begin(found);
             if (Refusal is not null) return TransactionDecision.None;
             var keys = new KeyStates(found, now);
             var succeeded = true;
@@ -140,10 +175,13 @@ internal static class Transactions
                 if (!(succeeded = condition.HoldsFor(state.Value, state.Revision))) break;
             }
             var results = new List<OperationResult>();
-            foreach (var (key, change) in succeeded ? request.Then : request.Else)
+            foreach (var step in succeeded ? request.Then : request.Else)
             {
-                var result = Carry(keys, _indexes[key], change);
-                if (result.Written is { } failure and not Outcome.Committed && !IsNothingToDelete(change!, failure))
+                var result = step.Queue == QueueStep.None
+                    ? Carry(keys, _indexes[step.Key], step.Change)
+                    : new(null, Written: _queues!.Apply(keys, step));
+                if (_queues?.Behind is not null) return TransactionDecision.None;
+                if (result.Written is { } failure and not Outcome.Committed && !IsNothingToDelete(step, failure))
                 {
                     (Decided, Refusal) = (new(failure, succeeded, []) { RefusedAt = results.Count }, null);
                     return WithAnswer(TransactionDecision.None, Decided);
@@ -194,11 +232,11 @@ internal static class Transactions
         private static Outcome.WrongType NoInteger(Key key) => new(
             $"The key '{key}' is compared with a bound, but its value is not a 64-bit integer. Nothing was changed.");
 
-        private static bool IsNothingToDelete(Change change, Outcome failure) =>
-            MayFindNothing(change) && failure is Outcome.ConditionFailed;
+        private static bool IsNothingToDelete(KeyOperation step, Outcome failure) =>
+            MayFindNothing(step) && failure is Outcome.ConditionFailed;
 
-        private static bool MayFindNothing(Change change) =>
-            change is { IsDelete: true, Condition.Kind: ConditionKind.Always };
+        private static bool MayFindNothing(KeyOperation step) =>
+            step is { Queue: QueueStep.None, Change: { IsDelete: true, Condition.Kind: ConditionKind.Always } };
 
         /// <summary>
         /// Reserves memory for the response, or returns why it does not fit. This happens before the commit, because a
@@ -223,7 +261,8 @@ internal static class Transactions
             .. request.If.Select(test => $"{test.Key}\0{new Change(default, null, test.Condition).HashOfRequest()}"),
             "then", .. request.Then.Select(Describe), "else", .. request.Else.Select(Describe)])));
 
-        private static string Describe(KeyOperation step) => $"{step.Key}\0{step.Change?.HashOfRequest()}";
+        private static string Describe(KeyOperation step) =>
+            $"{step.Key}\0{step.Change?.HashOfRequest()}{(step.Queue == QueueStep.None ? null : step.Queue)}";
     }
 }
 
@@ -239,6 +278,9 @@ internal sealed record TransactionRequest(
     IReadOnlyList<KeyCondition> If, IReadOnlyList<KeyOperation> Then, IReadOnlyList<KeyOperation> Else)
 {
     public Idempotency? Idempotency { get; init; }
+
+    /// <summary>The operations of both branches.</summary>
+    public IEnumerable<KeyOperation> Operations => Then.Concat(Else);
 }
 
 internal readonly record struct KeyCondition(Key Key, Condition Condition);

@@ -16,7 +16,7 @@ namespace OrleansKv.Embedded;
 internal sealed class LocalClient(
     ILocalEngine node, string? application, ILogger log, TimeProvider time, Random random,
     BusyDeadline? whileBusy = null)
-    : IChangeClient, IHasReplica
+    : IChangeClient, IQueueClient, IHasReplica
 {
     private const string Stranded = "The silo is stopping, and the store is unavailable.";
 
@@ -87,6 +87,41 @@ internal sealed class LocalClient(
         return SendAsync("push", put, (change, _) => Calls.PushAsync(key, change), cancellationToken);
     }
 
+    public async Task<ClaimedJob?> SendAsync(ClaimRequest request, CancellationToken cancellationToken)
+    {
+        var (start, age) = (time.GetTimestamp(), new RepeatAge(time));
+        ClaimedJob? job = null;
+        var ended = await RunAsync<WriteResult>(
+            request.AsOperation(),
+            stop => age.TryAsync(since => AttemptAsync(() => ClaimOnceAsync(since, stop))),
+            cancellationToken).ConfigureAwait(false);
+        var result = ended is RetryResult<WriteResult>.Answered(var answer, _) ? answer : ended.Unanswered;
+        return result is WriteResult.Committed ? job : throw QueueCalls.ExceptionOf(result, request.Queue);
+
+        async ValueTask<Result<Outcome>> ClaimOnceAsync(TimeSpan? since, CancellationToken stop)
+        {
+            var claimed = await Calls.ClaimAsync(request.After(time.GetElapsedTime(start), since), stop);
+            if (claimed.Refusal is { } refusal) return refusal;
+            job = claimed.Value.Job;
+            return claimed.Value.Failure ?? new Outcome.Committed(0, false);
+        }
+    }
+
+    public async Task<WriteResult> SendAsync(JobChange change, CancellationToken cancellationToken)
+    {
+        var ended = await RunAsync<WriteResult>(
+            change.AsOperation(), stop => AttemptAsync(() => Calls.ChangeJobAsync(change, stop)), cancellationToken)
+            .ConfigureAwait(false);
+        return ended is RetryResult<WriteResult>.Answered(var result, _) ? result : ended.Unanswered;
+    }
+
+    public Task<QueueStatus> ReadStatusAsync(string queue, CancellationToken cancellationToken) =>
+        ReadAsync("queue", stop => Calls.QueueStatusAsync(queue, stop), cancellationToken);
+
+    public Task<DeadLetterPage> ReadDeadLettersAsync(
+        string queue, string? cursor, CancellationToken cancellationToken) =>
+        ReadAsync("list", stop => Calls.ListDeadLettersAsync(queue, cursor, stop), cancellationToken);
+
     public Task<WriteResult> TryClearAsync(CancellationToken cancellationToken = default) =>
         throw new RequestRefusedException(400, "bad-request", Applications.NoClear);
 
@@ -143,19 +178,8 @@ internal sealed class LocalClient(
     public async Task<KeyHistory> GetHistoryAsync(string key, CancellationToken cancellationToken = default)
     {
         var valid = KeyOf(key, nameof(key));
-        var ended = await RunAsync<KeyHistory>(
-            new("history", Repetition.Read),
-            async stop => await Calls.GetHistoryAsync(valid, stop) switch
-            {
-                { Refusal: Refusal.Overloaded refusal } => Overloaded<KeyHistory>(refusal),
-                { Refusal: Refusal.Unavailable } when node.IsStranded => throw new StoreUnavailableException(Stranded),
-                { Refusal: Refusal.Unavailable(var reason) } => Busy<KeyHistory>(reason),
-                var read => new Attempt<KeyHistory>.Answered(read.OrThrow(), true),
-            },
-            cancellationToken).ConfigureAwait(false);
-        return ended is RetryResult<KeyHistory>.Answered(var history, _)
-            ? history
-            : throw new StoreUnavailableException(ended.WhyNot);
+        return await ReadAsync("history", stop => Calls.GetHistoryAsync(valid, stop), cancellationToken)
+            .ConfigureAwait(false);
     }
 
     public IAsyncEnumerable<StoreEvent> WatchAsync(
@@ -180,6 +204,25 @@ internal sealed class LocalClient(
         return node.Engine.KeyOf(_caller, name, mustExist: false).OrThrow(paramName);
     }
 
+    /// <summary>Runs a read that the engine refuses while no majority answers, with retries.</summary>
+    private async Task<T> ReadAsync<T>(
+        string name, Func<CancellationToken, ValueTask<Result<T>>> read, CancellationToken cancellationToken)
+    {
+        var ended = await RunAsync<T>(
+            new(name, Repetition.Read),
+            async stop => await read(stop) switch
+            {
+                { Refusal: Refusal.Overloaded refusal } => Overloaded<T>(refusal),
+                { Refusal: Refusal.Unavailable } when node.IsStranded => throw new StoreUnavailableException(Stranded),
+                { Refusal: Refusal.Unavailable(var reason) } => Busy<T>(reason),
+                var result => new Attempt<T>.Answered(result.OrThrow(), true),
+            },
+            cancellationToken).ConfigureAwait(false);
+        return ended is RetryResult<T>.Answered(var answer, _)
+            ? answer
+            : throw new StoreUnavailableException(ended.WhyNot);
+    }
+
     private async Task<WriteResult> ChangeAsync(PreparedOperation operation, CancellationToken cancellationToken)
     {
         var key = KeyOf(operation.Key.Text, "key");
@@ -201,13 +244,18 @@ internal sealed class LocalClient(
     }
 
     /// <param name="age">The time since the first attempt with an unknown outcome; null if there was none.</param>
-    private async Task<Attempt<WriteResult>> AttemptAsync(
-        Send send, Change change, TimeSpan? age, CancellationToken stop)
+    private Task<Attempt<WriteResult>> AttemptAsync(Send send, Change change, TimeSpan? age, CancellationToken stop)
+    {
+        if (age is { } since) change = change with { RepeatAge = TimeSpan.FromTicks(Math.Max(1, since.Ticks)) };
+        return AttemptAsync(() => send(change, stop));
+    }
+
+    private async Task<Attempt<WriteResult>> AttemptAsync(Func<ValueTask<Result<Outcome>>> write)
     {
         if (node.IsStranded) return new Attempt<WriteResult>.Answered(new WriteResult.NotApplied(Stranded), false);
-        if (age is { } since) change = change with { RepeatAge = TimeSpan.FromTicks(Math.Max(1, since.Ticks)) };
-        var written = await send(change, stop);
+        var written = await write();
         if (written.Refusal is Refusal.Overloaded refusal) return Overloaded<WriteResult>(refusal);
+        if (written.Refusal is Refusal.Unavailable(var why)) return Busy<WriteResult>(why);
         return written.OrThrow().ToResult() switch
         {
             WriteResult.NotApplied(var reason) => Busy<WriteResult>(reason),
@@ -225,8 +273,8 @@ internal sealed class LocalClient(
                 transaction.Failed(new WriteResult.NotApplied(Stranded)), false);
         var request = new Engine.TransactionRequest(
             [.. transaction.If.Select(test => new KeyCondition(test.Key, test.Condition))],
-            [.. transaction.Then.Select(step => new KeyOperation(step.Key, step.Change))],
-            [.. transaction.Else.Select(step => new KeyOperation(step.Key, step.Change))])
+            [.. transaction.Then.Select(step => new KeyOperation(step.Key, step.Change) { Queue = step.Queue })],
+            [.. transaction.Else.Select(step => new KeyOperation(step.Key, step.Change) { Queue = step.Queue })])
         {
             Idempotency = transaction.IdempotencyKey is { } text
                 ? new(text, age ?? default) { KeepsReceipt = transaction.KeepsReceipt }

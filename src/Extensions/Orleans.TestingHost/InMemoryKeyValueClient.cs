@@ -92,6 +92,41 @@ public sealed class InMemoryKeyValueClient : IKeyValueClient, IAsyncDisposable, 
         Local.TryPushAsync(prefix, value, options, cancellationToken);
 
     /// <inheritdoc/>
+    public Task<ClaimedJob?> ClaimAsync(
+        string queue, ClaimOptions? options = null, CancellationToken cancellationToken = default) =>
+        Local.ClaimAsync(queue, options, cancellationToken);
+
+    /// <inheritdoc/>
+    public Task<bool> AckAsync(string receipt, CancellationToken cancellationToken = default) =>
+        Local.AckAsync(receipt, cancellationToken);
+
+    /// <inheritdoc/>
+    public Task<bool> NackAsync(
+        string receipt, TimeSpan delay = default, CancellationToken cancellationToken = default) =>
+        Local.NackAsync(receipt, delay, cancellationToken);
+
+    /// <inheritdoc/>
+    public Task<bool> ExtendAsync(string receipt, TimeSpan lease, CancellationToken cancellationToken = default) =>
+        Local.ExtendAsync(receipt, lease, cancellationToken);
+
+    /// <inheritdoc/>
+    public Task<QueueStatus> GetQueueStatusAsync(string queue, CancellationToken cancellationToken = default) =>
+        Local.GetQueueStatusAsync(queue, cancellationToken);
+
+    /// <inheritdoc/>
+    public IAsyncEnumerable<DeadLetter> ListDeadLettersAsync(
+        string queue, CancellationToken cancellationToken = default) =>
+        Local.ListDeadLettersAsync(queue, cancellationToken);
+
+    /// <inheritdoc/>
+    public Task<bool> RetryDeadLetterAsync(string queue, string id, CancellationToken cancellationToken = default) =>
+        Local.RetryDeadLetterAsync(queue, id, cancellationToken);
+
+    /// <inheritdoc/>
+    public Task<bool> DeleteDeadLetterAsync(string queue, string id, CancellationToken cancellationToken = default) =>
+        Local.DeleteDeadLetterAsync(queue, id, cancellationToken);
+
+    /// <inheritdoc/>
     public Task<WriteResult> TryClearAsync(CancellationToken cancellationToken = default)
     {
         ObjectDisposedException.ThrowIf(_node.IsClosed, this);

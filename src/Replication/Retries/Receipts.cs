@@ -40,12 +40,17 @@ internal sealed class Receipts(
 
         async ValueTask<TransactionDecision> DecideAsync(IReadOnlyList<KeyState> states, UnixTime now)
         {
-            var decision = await plan.Decide([.. states.Take(receipt)], now);
+            // The plan does not know the receipt key, which comes before any further keys.
+            var decision = await plan.Decide([.. states.Take(receipt), .. states.Skip(receipt + 1)], now);
+            if (plan.MoreKeys is not null) decision = decision with { Updates = [.. decision.Updates.Select(Shifted)] };
             if (decision.Answer is not { } answer) return decision;
             var stored = answer.Length <= Limits.ValueBytes ? new Value(answer, Value.Binary) : null;
             var update = new KeyUpdate(receipt, null) { Result = new(0, false) { Value = stored } };
             return decision with { Updates = [.. decision.Updates, update] };
         }
+
+        KeyUpdate Shifted(KeyUpdate update) =>
+            update.Index < receipt ? update : update with { Index = update.Index + 1 };
     }
 
     /// <summary>Applies a change of one key, or finds the answer to its earlier attempt.</summary>

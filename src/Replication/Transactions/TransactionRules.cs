@@ -25,14 +25,17 @@ internal static class TransactionRules
 
     public static KeyState[] States(Entry[] entries) => Array.ConvertAll(entries, entry => StateOf(entry, entry.Epoch));
 
-    public static KeyState StateOf(Entry? entry, long epoch) => new(
-        entry?.Value, entry?.Revision ?? 0, new(entry is { IsTombstone: false } ? entry.ExpiresAt : 0),
-        new(epoch, entry is null or { IsBlank: true } ? 0 : entry.Revision))
+    public static KeyState StateOf(Entry? entry, long epoch)
     {
-        Receipt = entry is { IsTombstone: true, Applied.Count: > 0 }
-            ? entry.Applied.MaxBy(applied => applied.Revision).Value
-            : null,
-    };
+        var last = entry is { Applied.Count: > 0 } ? entry.Applied.MaxBy(applied => applied.Revision) : default;
+        return new(
+            entry?.Value, entry?.Revision ?? 0, new(entry is { IsTombstone: false } ? entry.ExpiresAt : 0),
+            new(epoch, entry is null or { IsBlank: true } ? 0 : entry.Revision))
+        {
+            Receipt = entry is { IsTombstone: true } ? last.Value : null,
+            ChangedAt = new(last.SentBy),
+        };
+    }
 
     /// <summary>
     /// Returns the plan with the additional keys that the transaction selects after reading its first keys.

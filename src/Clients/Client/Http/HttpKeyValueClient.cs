@@ -11,7 +11,7 @@ namespace OrleansKv.Client;
 /// opens connections when it needs them, and closes them when it is disposed.
 /// </summary>
 /// <inheritdoc cref="IKeyValueClient"/>
-public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IFolderClient, IDisposable
+public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IFolderClient, IQueueClient, IDisposable
 {
     private readonly RoutingKeys _routingKeys = new();
     private readonly NodePool _pool;
@@ -101,9 +101,45 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IFolder
     {
         var prepared = SequenceCalls.Prepare(prefix, value, options);
         CheckMediaType(value);
-        return ReplyMap.Pushed(await SendAsync("push", KeyRequests.Push(prepared), prepared.Deadline, cancellationToken)
-            .ConfigureAwait(false));
+        var sending =
+            _pool.SendAsync("push", KeyRequests.Push(prepared), prepared.Deadline, cancellationToken, prepared.Key);
+        return ReplyMap.Pushed(await sending.ConfigureAwait(false));
     }
+
+    /// <inheritdoc/>
+    public Task<ClaimedJob?> ClaimAsync(
+        string queue, ClaimOptions? options = null, CancellationToken cancellationToken = default) =>
+        QueueCalls.ClaimAsync(this, queue, options, cancellationToken);
+
+    /// <inheritdoc/>
+    public Task<bool> AckAsync(string receipt, CancellationToken cancellationToken = default) =>
+        QueueCalls.ChangeAsync(this, JobAction.Ack, receipt, default, cancellationToken);
+
+    /// <inheritdoc/>
+    public Task<bool> NackAsync(
+        string receipt, TimeSpan delay = default, CancellationToken cancellationToken = default) =>
+        QueueCalls.ChangeAsync(this, JobAction.Nack, receipt, delay, cancellationToken);
+
+    /// <inheritdoc/>
+    public Task<bool> ExtendAsync(string receipt, TimeSpan lease, CancellationToken cancellationToken = default) =>
+        QueueCalls.ChangeAsync(this, JobAction.Extend, receipt, lease, cancellationToken);
+
+    /// <inheritdoc/>
+    public Task<QueueStatus> GetQueueStatusAsync(string queue, CancellationToken cancellationToken = default) =>
+        QueueCalls.GetStatusAsync(this, queue, cancellationToken);
+
+    /// <inheritdoc/>
+    public IAsyncEnumerable<DeadLetter> ListDeadLettersAsync(
+        string queue, CancellationToken cancellationToken = default) =>
+        QueueCalls.ListDeadLettersAsync(this, queue, cancellationToken);
+
+    /// <inheritdoc/>
+    public Task<bool> RetryDeadLetterAsync(string queue, string id, CancellationToken cancellationToken = default) =>
+        QueueCalls.ChangeDeadLetterAsync(this, JobAction.RetryDead, queue, id, cancellationToken);
+
+    /// <inheritdoc/>
+    public Task<bool> DeleteDeadLetterAsync(string queue, string id, CancellationToken cancellationToken = default) =>
+        QueueCalls.ChangeDeadLetterAsync(this, JobAction.DeleteDead, queue, id, cancellationToken);
 
     /// <inheritdoc/>
     public async Task<WriteResult> TryClearAsync(CancellationToken cancellationToken = default) =>
@@ -204,6 +240,34 @@ public sealed class HttpKeyValueClient : IKeyValueClient, IChangeClient, IFolder
         var stored = ReplyMap.Body(await SendAsync("get", request, null, cancellationToken).ConfigureAwait(false));
         return kept with { Value = new(stored, Value.Json) };
     }
+
+    /// <remarks>All pushes and claims of a queue go to one node, where they share transactions.</remarks>
+    async Task<ClaimedJob?> IQueueClient.SendAsync(ClaimRequest request, CancellationToken cancellationToken)
+    {
+        var sending =
+            _pool.SendAsync("claim", QueueRequests.Claim(request), null, cancellationToken, Key.From(request.Queue));
+        return QueueRequests.ReadClaim(request.Queue, await sending.ConfigureAwait(false));
+    }
+
+    async Task<WriteResult> IQueueClient.SendAsync(JobChange change, CancellationToken cancellationToken)
+    {
+        var routingKey = change.Action == JobAction.Ack ? change.Job.Key : Key.From(change.Job.Queue);
+        var sending = _pool.SendAsync(
+            change.AsOperation().Name, QueueRequests.Change(change), null, cancellationToken, routingKey);
+        return ReplyMap.Write(await sending.ConfigureAwait(false), OperationTable.Delete);
+    }
+
+    async Task<QueueStatus> IQueueClient.ReadStatusAsync(string queue, CancellationToken cancellationToken) =>
+        QueueRequests.Read(
+            await SendAsync("queue", QueueRequests.Status(queue), null, cancellationToken).ConfigureAwait(false),
+            QueueJson.ReadStatus);
+
+    async Task<DeadLetterPage> IQueueClient.ReadDeadLettersAsync(
+        string queue, string? cursor, CancellationToken cancellationToken) =>
+        QueueRequests.Read(
+            await SendAsync("list", QueueRequests.DeadLetters(queue, cursor), null, cancellationToken)
+                .ConfigureAwait(false),
+            QueueJson.ReadDeadLetters);
 
     FolderPages IFolderClient.Folders => new HttpFolders((request, stop) => SendAsync("folder", request, null, stop));
 

@@ -74,10 +74,17 @@ internal static class BatchRequest
     private static void Write(Utf8JsonWriter json, PreparedOperation prepared, bool isBatch)
     {
         json.WriteStartObject();
-        json.WriteString("op"u8, prepared.Change?.Operation.Name ?? "get");
-        json.WriteString("key"u8, prepared.Key.Text);
+        var (op, member, target) = prepared.Queue switch
+        {
+            QueueStep.Push => ("push", "prefix", prepared.Key.Text),
+            QueueStep.Ack => ("ack", "receipt", JobKey.Parse(prepared.Key.Text)!.Receipt),
+            _ => (prepared.Change?.Operation.Name ?? "get", "key", prepared.Key.Text),
+        };
+        json.WriteString("op"u8, op);
+        json.WriteString(member, target);
         if (prepared.Change is { } change)
         {
+            if (change.Delay > TimeSpan.Zero) json.WriteNumber("delay"u8, change.Delay.WholeMilliseconds() / 1000m);
             if (change.Value is { } value) ValueJson.WriteToStore(json, value);
             if (change.Operation.Has(Takes.By)) json.WriteNumber("by"u8, change.By);
             var isImplied = isBatch && change.Operation.NeedsKey && change.Condition == Condition.Exists;

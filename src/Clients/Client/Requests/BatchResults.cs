@@ -35,6 +35,8 @@ internal static class BatchResults
         if (lost is not null && status is < 200 or >= 300)
             return new BatchResult.Written(new WriteResult.Unknown(
                 $"{lost}; the retry was refused: {Describe(result)}"));
+        if (operation.Queue == QueueStep.Push && result.TryGetProperty("position"u8, out var position))
+            return new BatchResult.Written(new WriteResult.Committed(0, true, position.GetInt64()));
         var written = status is 200 or 201 or 204
             ? ResultJson.Read(result, change.Operation, isCreated: status == 201)
             : ReplyMap.Failure(status, TypeOf(result), RevisionOf(result), Describe(result));

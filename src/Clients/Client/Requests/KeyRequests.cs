@@ -60,7 +60,8 @@ internal static class KeyRequests
     public static KvRequest Push(PreparedOperation put) => Change(put) with
     {
         Method = HttpMethod.Post,
-        PathAndQuery = $"/_/push?prefix={Uri.EscapeDataString(put.Key.Text)}" + (IsRawJson(put.Change!) ? "&raw" : ""),
+        PathAndQuery = $"/_/push?prefix={Uri.EscapeDataString(put.Key.Text)}" + (IsRawJson(put.Change!) ? "&raw" : "")
+            + (put.Change!.Delay > TimeSpan.Zero ? $"&delay={KvRequest.Seconds(put.Change.Delay)}" : ""),
     };
 
     /// <summary>Builds the request that deletes all keys.</summary>

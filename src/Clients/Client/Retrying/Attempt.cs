@@ -134,6 +134,15 @@ internal readonly record struct Operation(string Name, Repetition Repetition, Ti
     /// <summary>Whether the operation reads only one node's replica, which also works during an outage.</summary>
     public bool IsLocal { get; init; }
 
+    /// <summary>
+    /// How long a node may deliberately delay its answer, as while a claim waits for a job. This time is added to the
+    /// deadline, and what is left of it to the timeout of each attempt.
+    /// </summary>
+    public TimeSpan Wait { get; init; }
+
+    /// <summary>What is left of <see cref="Wait"/> once the operation has run for this long.</summary>
+    public TimeSpan WaitAfter(TimeSpan elapsed) => elapsed < Wait ? Wait - elapsed : TimeSpan.Zero;
+
     public static Operation Get(string key, TimeSpan? deadline) =>
         new("get", Repetition.Read, deadline) { IsUrgent = UrgentKeys.IsUrgent(key), IsForOneKey = true };
 

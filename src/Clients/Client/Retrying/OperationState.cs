@@ -19,7 +19,7 @@ internal sealed class OperationState<TReply>(
     /// <inheritdoc cref="Operation.Bytes"/>
     public long Bytes => operation.Bytes;
 
-    public TimeSpan Deadline { get; } = busyLimit ?? operation.Deadline ?? policy.Deadline;
+    public TimeSpan Deadline { get; } = Longer(busyLimit ?? operation.Deadline ?? policy.Deadline, operation.Wait);
 
     /// <summary>Whether <see cref="Deadline"/> is a <see cref="BusyDeadline"/>, which an outage cuts short.</summary>
     public bool WaitsWhileBusy => busyLimit is not null;
@@ -115,6 +115,8 @@ internal sealed class OperationState<TReply>(
         : new RetryResult<TReply>.Unavailable(
             string.Join("; ", Reasons.Select(r => NodeMessage.WithName(r.Key, r.Value.TrimEnd('.')))),
             _isUnreached && !_metForeignServer, outOfTime);
+
+    private static TimeSpan Longer(TimeSpan time, TimeSpan by) => time < TimeSpan.MaxValue - by ? time + by : time;
 
     private void WaitFor(TimeSpan? pause)
     {

@@ -108,7 +108,7 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
         Func<TTarget, TimeSpan, CancellationToken, Task<Attempt<TReply>>> attempt,
         CancellationToken cancellation)
     {
-        var busyLimit = operation is { Deadline: null, IsUrgent: false } ? WhileBusy?.Limit : null;
+        var busyLimit = operation is { Deadline: null, IsUrgent: false, Wait.Ticks: 0 } ? WhileBusy?.Limit : null;
         var run = new OperationState<TReply>(operation, policy, time.GetTimestamp(), busyLimit);
         for (var round = 0; ; round++)
         {
@@ -132,7 +132,8 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
                     if (left == TimeSpan.Zero) return run.GiveUp(outOfTime: true);
                     if (places == 0) continue;
                 }
-                var maxWait = left < policy.AttemptTimeout ? left : policy.AttemptTimeout;
+                var wait = operation.WaitAfter(time.GetElapsedTime(run.Start));
+                var maxWait = left - wait < policy.AttemptTimeout ? left : policy.AttemptTimeout + wait;
                 var began = time.GetTimestamp();
                 Attempt<TReply>? end = null;
                 try
@@ -229,10 +230,14 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
 
     private SendWindow WindowOf(TTarget target, Operation operation)
     {
-        var key = new WindowKey(target, operation.IsUrgent, operation.IsChange, operation.IsForOneKey);
+        var waits = operation.Wait > TimeSpan.Zero;
+        var key = new WindowKey(target, operation.IsUrgent, operation.IsChange, operation.IsForOneKey, waits);
         if (_windows.TryGetValue(key, out var window)) return window;
         if (_windows.Count >= MaxWindows) _windows.Clear();
-        return _windows.GetOrAdd(key, new SendWindow(MaxInFlight, isFixed: operation.IsUrgent, time));
+
+        // The duration of a call that waits says nothing about the load, and only the node limits their number.
+        var places = waits ? Limits.DefaultWatchers : MaxInFlight;
+        return _windows.GetOrAdd(key, new SendWindow(places, isFixed: operation.IsUrgent || waits, time));
     }
 
     private IEnumerable<TTarget> InOrder(IReadOnlyList<TTarget> targets) =>
@@ -294,7 +299,7 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
         return null;
     }
 
-    private readonly record struct WindowKey(TTarget Target, bool IsUrgent, bool IsChange, bool IsForOneKey);
+    private readonly record struct WindowKey(TTarget Target, bool IsUrgent, bool IsChange, bool IsForOneKey, bool Waits);
 }
 
 /// <summary>

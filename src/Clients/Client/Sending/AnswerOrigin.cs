@@ -43,7 +43,8 @@ internal static class AnswerOrigin
         { Status: 200, Revision: not null } => request.IsRaw,
         { Status: 201 or 204, Body.IsEmpty: true } => request.Method == HttpMethod.Delete
             || (request.Method == HttpMethod.Post
-                && request.PathAndQuery.Split('?')[0] is "/clear" or "/_/cluster" or "/_/verify" or "/_/tokens"),
+                && request.PathAndQuery.Split('?')[0] is "/clear" or "/_/cluster" or "/_/verify" or "/_/tokens"
+                    or "/_/claim" or "/_/ack" or "/_/nack" or "/_/extend" or "/_/dead/retry"),
         _ => false,
     };
 
@@ -121,6 +122,9 @@ internal static class AnswerOrigin
             "/_/histories" => Has(body, ("histories", JsonTokenType.StartArray), ("cursor", JsonTokenType.None)),
             "/_/history/policies" => Has(body, ("policies", JsonTokenType.StartArray)),
             "/_/push" => Has(body, ("key", text), ("position", JsonTokenType.Number)),
+            "/_/claim" => Has(body, ("key", text), ("attempt", JsonTokenType.Number), ("receipt", text)),
+            "/_/queue" => Has(body, ("due", JsonTokenType.Number), ("oldestDueAge", JsonTokenType.None)),
+            "/_/dead" => Has(body, ("jobs", JsonTokenType.StartArray), ("cursor", JsonTokenType.None)),
             "/_/cluster" => Has(body, ("node", text), ("nodes", JsonTokenType.StartArray)),
             "/_/apps" => Has(body, ("applications", JsonTokenType.StartArray)),
             "/_/tokens" => Has(body, ("tokens", JsonTokenType.StartArray)),

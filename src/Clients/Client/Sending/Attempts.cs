@@ -81,7 +81,8 @@ internal sealed class Attempts : IDisposable
         var start = _time.GetTimestamp();
         var (reply, failure) = await SendAsync(server, request, maxWait, cancellation, isLost).ConfigureAwait(false);
         if (reply is null) return failure!;
-        if (FirstRoundTrip == TimeSpan.Zero) FirstRoundTrip = _time.GetElapsedTime(start);
+        if (FirstRoundTrip == TimeSpan.Zero && request.Wait == TimeSpan.Zero)
+            FirstRoundTrip = _time.GetElapsedTime(start);
         if (AnswerOrigin.Has(request, reply)) return Classify(reply);
         if (ProxyLimit.RefusalIn(request, reply) is { } refusal) return Classify(refusal);
         var left = maxWait - _time.GetElapsedTime(start);
@@ -153,7 +154,7 @@ internal sealed class Attempts : IDisposable
         var body = _isOwnHandler ? message.Content as RequestContent : null;
         var awaitsConnection = body is { CanBeWithdrawn: false } && maxWait >= 2 * ConnectTimeout;
         using var check = isLost is null ? null : OverdueCalls.Watch(
-            UsualTime, late => isLost(server, late, awaitsConnection && body!.IsWaiting), linked);
+            UsualTime + request.Wait, late => isLost(server, late, awaitsConnection && body!.IsWaiting), linked);
         var address = message.RequestUri;
         var start = new AgeClock(_time);
         try

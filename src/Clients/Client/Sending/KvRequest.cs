@@ -26,6 +26,9 @@ internal sealed record KvRequest(HttpMethod Method, string PathAndQuery)
     /// <summary>Seconds until the key expires.</summary>
     public double? Ttl { get; init; }
 
+    /// <inheritdoc cref="Operation.Wait"/>
+    public TimeSpan Wait { get; init; }
+
     /// <summary>
     /// The key by which a node recognizes retries; it is the same in every attempt. By default, a change without one is
     /// not retried after a lost response.
@@ -99,6 +102,7 @@ internal sealed record KvRequest(HttpMethod Method, string PathAndQuery)
         var target = Ttl is { } seconds
             ? KeyAddress.With(PathAndQuery, string.Create(CultureInfo.InvariantCulture, $"ttl={seconds:0.###}"))
             : PathAndQuery;
+        if (Wait > TimeSpan.Zero) target = KeyAddress.With(target, $"wait={Seconds(Wait)}");
         var message = new HttpRequestMessage(Method, KeyAddress.At(server, target));
         Add(message, "Accept", Accept);
         Add(message, "If-Match", IfMatch);
@@ -117,6 +121,10 @@ internal sealed record KvRequest(HttpMethod Method, string PathAndQuery)
             message.Content.Headers.TryAddWithoutValidation("Content-Type", ContentType);
         return message;
     }
+
+    /// <summary>Formats a duration as the seconds of a query parameter.</summary>
+    public static string Seconds(TimeSpan duration) =>
+        (duration.WholeMilliseconds() / 1000m).ToString(CultureInfo.InvariantCulture);
 
     /// <summary>Sets or replaces the age that a retry states.</summary>
     public static void SetAge(HttpRequestMessage message, TimeSpan age)

@@ -36,7 +36,9 @@ internal sealed class Sender(RetryLoop<Server> loop, Attempts attempts, ServerPr
             IsUrgent = request.IsUrgent,
             IsForOneKey = request.IsForOneKey,
             IsLocal = request.IsLocal,
+            Wait = request.Wait,
         };
+        var began = attempts.Time.GetTimestamp();
         var ending = await loop.RunAsync<KvReply>(operation, servers, TryAsync, cancellation, later)
             .ConfigureAwait(false);
         return ending is RetryResult<KvReply>.Answered(var reply, { } lost)
@@ -47,6 +49,8 @@ internal sealed class Sender(RetryLoop<Server> loop, Attempts attempts, ServerPr
 
         async Task<Attempt<KvReply>> TryAsync(Server server, TimeSpan maxWait, CancellationToken stop)
         {
+            if (request.Wait > TimeSpan.Zero)
+                request = request with { Wait = operation.WaitAfter(attempts.Time.GetElapsedTime(began)) };
             var trying = request.Repetition == Repetition.Read
                 ? attempts.TryAsync(server, request, maxWait, stop, givesUp)
                 : age.TryAsync(since => attempts.TryAsync(

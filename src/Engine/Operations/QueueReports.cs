@@ -1,0 +1,113 @@
+namespace OrleansKv.Engine;
+
+/// <summary>Reads the status and the dead letters of a reliable queue. Nothing is written.</summary>
+internal static class QueueReports
+{
+    public static async ValueTask<Result<QueueStatus>> QueueStatusAsync(
+        this StoreEngine engine, Caller caller, string queue, CancellationToken cancellation)
+    {
+        var now = Begin(engine, caller, queue);
+        if (now.Refusal is { } refusal) return refusal;
+        var ready = await RangesOfNewJobsAsync(engine, caller, queue, cancellation);
+        ListQuery[] due = [.. ready, Ended(JobFolder.Delayed), Ended(JobFolder.Claimed)];
+        ListQuery[][] states =
+        [
+            due, [Running(JobFolder.Delayed)], [Running(JobFolder.Claimed), Running(JobFolder.Dead)],
+            [Ended(JobFolder.Dead)],
+        ];
+        var counts = new long[states.Length];
+        foreach (var (i, ranges) in states.Index())
+            foreach (var range in ranges)
+            {
+                var count = await CountAsync(engine, caller, range, cancellation);
+                if (count.Refusal is { } uncounted) return uncounted;
+                counts[i] += count.Value;
+            }
+        var oldest = now.Value.Milliseconds;
+        foreach (var range in counts[0] > 0 ? due : [])
+        {
+            var since = await DueSinceAsync(engine, caller, range, cancellation);
+            if (since.Refusal is { } unread) return unread;
+            if (!since.Value.IsNone) oldest = Math.Min(oldest, since.Value.Milliseconds);
+        }
+        return new QueueStatus(
+            counts[0], counts[1], counts[2], counts[3],
+            counts[0] > 0 ? Durations.FromMilliseconds(now.Value.Milliseconds - oldest) : null);
+
+        ListQuery Ended(JobFolder folder) => DueJobs.DueIn(queue, folder, now.Value, 1);
+
+        ListQuery Running(JobFolder folder) => Ended(folder) with { From = Ended(folder).To, To = null };
+    }
+
+    /// <summary>Lists one page of a queue's dead letters, oldest first.</summary>
+    /// <param name="after">The stored key at which the previous page ended, which is also the cursor.</param>
+    /// <param name="bytesOf">Returns the memory that a value takes in the response.</param>
+    public static async ValueTask<Result<DeadLetterPage>> ListDeadLettersAsync(
+        this StoreEngine engine, Caller caller, string queue, string? after, int limit, Func<Value, long> bytesOf,
+        CancellationToken cancellation)
+    {
+        var now = Begin(engine, caller, queue);
+        if (now.Refusal is { } refusal) return refusal;
+        var query = DueJobs.DueIn(queue, JobFolder.Dead, now.Value, limit) with { After = after };
+        var page = await engine.ListValuesAsync(caller, query, bytesOf, cancellation);
+        if (RefusalOf(page) is { } unlisted) return unlisted;
+        var letters = page.Value.Keys.Select(listed => JobKey.Parse(listed.Key.Text)?.ToDeadLetter(listed.Entry.Value));
+        return new DeadLetterPage([.. letters.OfType<DeadLetter>()], page.Value.Cursor);
+    }
+
+    /// <summary>Checks the queue's name and the caller's permission, and returns the present time.</summary>
+    private static Result<UnixTime> Begin(StoreEngine engine, Caller caller, string queue) =>
+        JobKey.ProblemOfQueue(queue) is { } problem ? new Refusal.Invalid(problem)
+        : caller.Lacks(Role.Read, queue) is { } forbidden ? forbidden
+        : engine.Now();
+
+    private static Refusal? RefusalOf(Result<ListResult> page) =>
+        page.Refusal ?? (page.Value.Error is { } error ? new Refusal.Unavailable(error) : null);
+
+    /// <summary>
+    /// The ranges of the jobs that were never delayed or claimed. For a sequence, that is only its positions, because
+    /// a count cannot skip the sequences below it, as a claim does.
+    /// </summary>
+    private static async ValueTask<ListQuery[]> RangesOfNewJobsAsync(
+        StoreEngine engine, Caller caller, string queue, CancellationToken cancellation)
+    {
+        var (all, state) = (new ListQuery(queue, null, 1), JobKey.StateRangeOf(queue));
+        return await engine.IsSequenceAsync(caller, queue, cancellation)
+            ? [all with { From = SequenceKeys.KeyAt(queue, 0), To = SequenceKeys.KeyAt(queue, long.MaxValue) }]
+            : [all with { To = state.From }, all with { From = state.To }];
+    }
+
+    private static async ValueTask<Result<long>> CountAsync(
+        StoreEngine engine, Caller caller, ListQuery range, CancellationToken cancellation)
+    {
+        var (query, count) = (range with { Mode = ListMode.Count, Limit = Limits.PageKeys }, 0L);
+        do
+        {
+            var page = await engine.ListAsync(caller, query, cancellation);
+            if (RefusalOf(page) is { } refusal) return refusal;
+            count += page.Value.Count;
+            query = query with { After = page.Value.Cursor };
+        }
+        while (query.After is not null);
+        return count;
+    }
+
+    /// <summary>Since when the first job of a range is due: the time in its key, or else that of its push.</summary>
+    /// <returns>None if the range is empty, or the time is not known.</returns>
+    private static async ValueTask<Result<UnixTime>> DueSinceAsync(
+        StoreEngine engine, Caller caller, ListQuery range, CancellationToken cancellation)
+    {
+        // Busy workers claim the first jobs before they can be read, so look further back each time.
+        for (var limit = 1; limit <= Limits.PageKeys; limit *= 10)
+        {
+            var page = await DueJobs.FirstPageAsync(engine, caller, range with { Limit = limit });
+            if (page.Refusal is { } refusal) return refusal;
+            if (page.Value is not [.., var listed]) break;
+            if (JobKey.Parse(listed.Key.Text) is { } job) return job.Time;
+            var read = await engine.ReadTogetherAsync(caller.Unrestricted(), [listed.Key], cancellation);
+            if (read.Refusal is { } unread) return unread;
+            if (read.Value[0].Value is not null) return read.Value[0].ChangedAt;
+        }
+        return UnixTime.None;
+    }
+}
