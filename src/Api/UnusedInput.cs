@@ -97,7 +97,8 @@ internal static class UnusedInput
             ("_/dead" or "_/dead/retry", false) => ["prefix", "id", Id],
             ("_/take", _) => ["prefix", "from", "to", "reverse", Id],
             ("_/batch" or "_/txn", _) => [Id],
-            ("_/keys", _) => ["prefix", "from", "to", "reverse", "limit", "cursor", "values", "count", "next"],
+            ("_/keys", _) =>
+                ["prefix", "from", "to", "reverse", "limit", "cursor", "values", "count", "next", "consistency"],
             ("_/folder", _) => ["prefix", "separator", "contains", "sizes", "limit", "cursor"],
             ("_/delete", _) => ["prefix", "from", "to", "cursor", Id],
             ("clear", _) => ["floor", Id],
@@ -110,6 +111,8 @@ internal static class UnusedInput
             ("_/history/policies", false) => ["prefix", Id],
             // The kv of release 1.0 sends a limit with ?floor.
             ("_/backup", true) when request.Query.Flag("floor").Value => ["floor", "limit"],
+            ("_/backup", true) when request.Query.Has("consistency") =>
+                ["prefix", "from", "to", "reverse", "limit", "cursor", "consistency"],
             ("_/backup", true) =>
                 ["prefix", "from", "to", "reverse", "limit", "cursor", "snapshot", "histories", "floor"],
             ("_/backup", false) => ["keys"],

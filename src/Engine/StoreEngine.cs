@@ -182,6 +182,7 @@ internal sealed class StoreEngine(
     /// <summary>Lists one page of keys. The page may be shorter than the limit even if more keys follow.</summary>
     public async ValueTask<Result<ListResult>> ListAsync(Caller caller, ListQuery query, CancellationToken cancellation)
     {
+        if (query.IsSnapshot) return await this.ListSnapshotAsync(caller, query, cancellation);
         if (RefusalOfPrefix(caller, query.Prefix) is { } refusal) return refusal;
         // Listing one key costs no more than a read, so all workers of a queue may ask at the same time.
         var needsPermit = query.Limit > 1;

@@ -153,9 +153,12 @@ internal sealed class StoreGrain(
         using var span = ClientCalls.Trace();
         ArgumentNullException.ThrowIfNull(query);
         var page = await new AdmittedCalls(engine, Client).ListAsync(query.Checked(), withValues, cancellationToken);
-        return page.Refusal is Refusal.Overloaded refusal
-            ? new() { Error = refusal.Message, IsOverloaded = true }
-            : KeyPage.From(page.OrThrow(), withValues);
+        return page.Refusal switch
+        {
+            Refusal.Overloaded refusal => new() { Error = refusal.Message, IsOverloaded = true },
+            Refusal.NoSnapshot lost => new() { Error = lost.Message, IsSnapshotLost = true },
+            _ => KeyPage.From(page.OrThrow(), withValues),
+        };
     }
 
     public Task<ClusterStatus> GetStatusAsync(CancellationToken cancellationToken) =>

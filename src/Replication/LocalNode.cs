@@ -68,6 +68,9 @@ internal sealed class LocalNode(
         else if (request is PeerRequest.Message message) _ = operations.Messages.AnswerAsync(message, reply);
         else if (request is PeerRequest.Wound wound) reply(Wound(wound.Execution));
         else if (request is PeerRequest.Cut cut) operations.Snapshots.Chain.Answer(cut, reply);
+        else if (request is PeerRequest.JoinCut join) operations.SharedCuts.Join(join, reply);
+        else if (request is PeerRequest.Align align) _ = operations.Alignment.AnswerAsync(align, reply);
+        else if (request is PeerRequest.AlignedCut aligned) reply(operations.Alignment.Answer(aligned));
         else if (request is PeerRequest.AskCopyPoint) reply(background.CopyPoint);
         else if (request is PeerRequest.Next next) _ = AnswerAsync(next, reply);
         else ReplicaRequestHandler.Answer(replica, request, reply);

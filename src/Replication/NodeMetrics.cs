@@ -61,7 +61,8 @@ internal static class NodeMetrics
         meter.CreateObservableCounter(
             "orleanskv.watch.pages", () => watches.PagesRead, "{page}", "Pages of older changes read for watches.");
         meter.CreateObservableUpDownCounter(
-            "orleanskv.snapshots", () => replica.Snapshots.Count, "{snapshot}", "Snapshots that are kept for backups.");
+            "orleanskv.snapshots", () => replica.Snapshots.Count, "{snapshot}",
+            "Snapshots that are kept for backups and listings.");
     }
 
     internal static void Observe(Meter meter, BackgroundWork background) => meter.CreateObservableGauge(

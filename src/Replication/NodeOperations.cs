@@ -1,3 +1,4 @@
+using OrleansKv.Replication.CatchUp;
 using OrleansKv.Replication.Deletion;
 using OrleansKv.Replication.Histories;
 using OrleansKv.Replication.Keys;
@@ -21,7 +22,7 @@ internal sealed class NodeOperations
 
     public NodeOperations(
         BaseServices services, Replica replica, PeerLinks links, LocalProposers proposers, KeyOperations keys,
-        KeyMaintenance maintenance, KeyOwners owners)
+        KeyMaintenance maintenance, KeyOwners owners, CatchUpService catchUp)
     {
         _services = services;
         _replica = replica;
@@ -69,6 +70,9 @@ internal sealed class NodeOperations
             services.PolicyReader, services.RetryLogRounds, keys, OwnerClient, Reads, Lister.Scan, Clearing,
             NewPolicyEdit);
         Snapshots = new(services.Role, services.Replicas, services.Clock, services.Seeds, replica);
+        Alignment = new(services.Clock, replica, catchUp, Snapshots.Chain);
+        SharedCuts = new(services.Replicas, services.Clock, services.Seeds, replica, Alignment, services.Report);
+        SnapshotLister = new(services.Replicas, services.Clock, Snapshots, SharedCuts, Lister);
         Messages = new(services.Replicas);
         SystemKeys = new(
             services.Clock, services.Pauses, services.Ids, replica, keys,
@@ -110,6 +114,12 @@ internal sealed class NodeOperations
     public KeyHistories Histories { get; }
 
     public SnapshotReader Snapshots { get; }
+
+    public ReplicaAlignment Alignment { get; }
+
+    public SharedCuts SharedCuts { get; }
+
+    public SnapshotLister SnapshotLister { get; }
 
     public PeerMessages Messages { get; }
 

@@ -54,6 +54,8 @@ internal sealed class NodeStore : INodeStore
 
     public ICommandStore Commands => _parts.Commands;
 
+    public ISnapshotListings SnapshotListings => _parts.SnapshotLister;
+
     /// <summary>The metrics of client operations. Set before the first operation; null: nothing is measured.</summary>
     internal OperationMetrics? Metrics { get; set; }
 

@@ -88,7 +88,7 @@ internal sealed class ReplicaHost : IAsyncDisposable
         CatchUp = new(_links, Replica, maintenance, services.Replicas, services.Terms, services.Clock, _voters, pace);
         var availability = new Availability(_commits, CatchUp);
         Owners = new(services.Role, services.Replicas, _links, availability, Proposers);
-        Operations = new(services, Replica, _links, Proposers, keys, maintenance, Owners);
+        Operations = new(services, Replica, _links, Proposers, keys, maintenance, Owners, CatchUp);
         Store = new(
             services.Role, services.Replicas, services.Clock, services.StoreTime, services.Refusals,
             services.RetryDates, Replica, Operations)

@@ -34,6 +34,9 @@ internal interface IStoreSnapshot : IRows, IDisposable
 {
     long ConfigurationEpoch { get; }
 
+    /// <summary>The <see cref="IAcceptorStore.LastChange"/> of the last commit that the snapshot includes.</summary>
+    long LastChange { get; }
+
     bool IsOpen { get; }
 
     /// <summary>Returns the counts and hash sums over all rows of the snapshot.</summary>

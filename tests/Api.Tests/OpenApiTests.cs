@@ -189,6 +189,8 @@ public sealed class OpenApiTests : ApiTest
         foreach (var query in new[] { "", "?limit=0", "?prefix=" + new string('x', 3000) })
             await GetAsync("/_/backup" + query);
         await GetAsync($"/_/backup?snapshot&cursor={new OrleansKv.Backups.SnapshotCursor(99, 2, false, "")}");
+        var expired = new OrleansKv.Backups.ListingCursor(99, 2, "k").ToText(new("", null, 1));
+        await GetAsync($"/_/keys?consistency=snapshot&cursor={expired}");
         var id = ("Idempotency-Key", "x");
         await Node.SendAsync("POST", Restore, Records(), id);
         await Node.SendAsync("POST", Restore, Records());

@@ -61,6 +61,17 @@ public sealed class ScenarioTests
         Assert.Null(MixedEpochs.Check(1));
 }
 
+/// <summary>Snapshot listings (rules R200 to R204).</summary>
+public sealed class SnapshotListingTests
+{
+    public static TheoryData<string> Scenarios => [.. Shells.SnapshotScenarios.All.Keys];
+
+    [Theory]
+    [MemberData(nameof(Scenarios))]
+    public void A_scenario_ends_as_the_rules_say(string name) =>
+        Assert.Null(Shells.SnapshotScenarios.CheckTheme(1, name));
+}
+
 /// <summary>Replicas that are compared by digests (rules R129 and R140).</summary>
 public sealed class DigestTests
 {

@@ -141,6 +141,23 @@ public sealed class ThemeTests
         Demand(disputed > 0, $"{complete} backups were checked; the snapshots of {disputed} disagreed");
     }
 
+    /// <remarks>Rules R200 to R204.</remarks>
+    [SkippableTheory, Trait("Part", "backups")]
+    [InlineData("snapshots", 5), InlineData("snapshots-with-a-dead-node", 4), InlineData("snapshots-and-clears", 3)]
+    [InlineData("snapshots-and-erasing", 3), InlineData("snapshots-and-nodes", 3)]
+    public void Snapshot_listings_are_strictly_serializable(string theme, int seeds)
+    {
+        var runs = new List<(int Complete, int Disputed, bool IsUndecided)>();
+        Search.OfHosts(world =>
+                runs.Add((world.Snapshots.Complete, world.Snapshots.Disputed, world.Transactions.IsUndecided)))
+            .Run(theme, seeds, inLongRuns: 300);
+        var (disputed, undecided) = (runs.Sum(run => run.Disputed), runs.Count(run => run.IsUndecided));
+        Demand(
+            disputed >= runs.Count && undecided * 100 <= runs.Count,
+            $"{runs.Sum(run => run.Complete)} listings were checked, of which {disputed} began while the replicas "
+            + $"differed; {undecided} of {runs.Count} histories were undecided");
+    }
+
     [SkippableTheory, Trait("Part", "transactions")]
     [InlineData("transactions", 10), InlineData("transactions-and-clears", 5), InlineData("transactions-and-nodes", 3)]
     [InlineData("transaction-leases", 3)]

@@ -25,6 +25,7 @@ internal sealed class BackupEndpoint(StoreEngine engine, Commands commands)
         var parsed = ListRequest.Parse(request.Query);
         if (parsed.Problem is { } problem) return problem;
         if (histories.Value) return await HistoriesAsync(request, parsed.Value!.Query);
+        if (parsed.Value!.Query.IsSnapshot) return await SnapshotListingAsync(request, parsed.Value.Query);
         var page = await engine.ListValuesAsync(
             request.Caller, parsed.Value!.Query, value => value.Bytes.Length, request.Aborted);
         if (ListEndpoint.ProblemOf(page) is { } noPage) return noPage;
@@ -95,6 +96,16 @@ internal sealed class BackupEndpoint(StoreEngine engine, Commands commands)
             request.Aborted);
         if (page.Refusal is { } refusal) return Problems.Of(refusal);
         await SendAsync(request.Context, page.Value.Records, page.Value.End);
+        return null;
+    }
+
+    private async ValueTask<Problem?> SnapshotListingAsync(ApiRequest request, ListQuery query)
+    {
+        var page = await engine.ListSnapshotRecordsAsync(request.Caller, query, request.Aborted);
+        if (page.Refusal is { } refusal) return Problems.Of(refusal);
+        var (records, end) = page.Value;
+        await SendAsync(
+            request.Context, records, end.Cursor is { } next ? new BackupItem.More(next) : EndOf(records, null));
         return null;
     }
 

@@ -59,7 +59,8 @@ internal sealed class ListEndpoint(StoreEngine engine)
         json.WriteEndArray();
         // The count also shows the client that the node has understood more than the prefix.
         if (!request.Query.IsPlain) json.WriteNumber("count"u8, page.Count);
-        json.WriteString("cursor"u8, page.Cursor is { } cursor ? Cursor.Of(cursor) : null);
+        json.WriteString(
+            "cursor"u8, page.Cursor is { } lastKey && !request.Query.IsSnapshot ? Cursor.Of(lastKey) : page.Cursor);
         json.WriteBoolean("complete"u8, page.Cursor is null);
         json.WriteEndObject();
         return body.SendAsync(context);

@@ -11,7 +11,9 @@ internal sealed record ListRequest(ListQuery Query, bool WithValues)
     {
         var range = RangeOf(query);
         if (range.Problem is { } noRange) return noRange;
-        var after = AfterOf(query.Find("cursor"));
+        var consistency = ConsistencyOf(query.Find("consistency"));
+        if (consistency.Problem is { } noConsistency) return noConsistency;
+        var after = AfterOf(query.Find("cursor"), consistency.Value);
         if (after.Problem is { } noCursor) return noCursor;
         var limit = LimitOf(query.Find("limit"));
         if (limit.Problem is { } noLimit) return noLimit;
@@ -26,8 +28,9 @@ internal sealed record ListRequest(ListQuery Query, bool WithValues)
             After = after.Value,
             Limit = next.Value ? 1 : limit.Value,
             Mode = count.Value ? ListMode.Count : next.Value ? ListMode.Next : ListMode.Keys,
+            Consistency = consistency.Value,
         };
-        return new ListRequest(wanted, values.Value);
+        return wanted.Problem is { } problem ? Problems.BadRequest(problem) : new ListRequest(wanted, values.Value);
     }
 
     /// <summary>Parses the prefix, bounds and direction of a range.</summary>
@@ -59,10 +62,19 @@ internal sealed record ListRequest(ListQuery Query, bool WithValues)
             : Problems.BadRequest($"The query parameter '{name}' must be a key. {error.Message()}");
     }
 
-    public static Parsed<string?> AfterOf(Parsed<string?> cursor)
+    private static Parsed<Consistency> ConsistencyOf(Parsed<string?> name) => name switch
+    {
+        { Problem: { } problem } => problem,
+        { Value: null or "linearizable" } => Consistency.Linearizable,
+        { Value: "snapshot" } => Consistency.Snapshot,
+        _ => Problems.BadRequest("The consistency of a listing must be linearizable (the default) or snapshot."),
+    };
+
+    public static Parsed<string?> AfterOf(Parsed<string?> cursor, Consistency consistency = default)
     {
         if (cursor.Problem is not null || cursor.Value is null) return cursor;
         if (cursor.Value == "") return (string?)null; // the first page, also in reverse order
+        if (consistency == Consistency.Snapshot) return cursor; // the engine decodes it
         return Cursor.TryParse(cursor.Value, out var after)
             ? after
             : Problems.BadRequest("The cursor is not valid: send the one from the answer to the previous page.");

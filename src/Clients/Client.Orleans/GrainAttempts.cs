@@ -161,7 +161,7 @@ internal sealed class GrainAttempts(IGrainFactory grains, GatewayWatch gateways,
         ListQuery query, bool withValues, TimeSpan maxWait, CancellationToken cancellation) =>
         TryAsync<KeyPage, KeyPage>(
             (store, stop) => store.ListRangeAsync(query, withValues, stop),
-            page => page.Error is { } error
+            page => page is { Error: { } error, IsSnapshotLost: false }
                 ? Attempt<KeyPage>.NotServed(error, page.IsOverloaded)
                 : new Attempt<KeyPage>.Answered(page, true),
             maxWait, cancellation);

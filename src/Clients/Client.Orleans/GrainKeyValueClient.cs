@@ -129,6 +129,7 @@ internal sealed class GrainKeyValueClient : IChangeClient, IQueueClient
         OptionChecks.CheckPage(query, values);
         query = query.Checked() with { Limit = values ? Math.Min(query.Limit, KeysWithValues) : query.Limit };
         var page = StoreCalls.AnswerOf(await _calls.ListAsync(query, values, cancellationToken).ConfigureAwait(false));
+        if (page.IsSnapshotLost) throw RequestRefusedException.NoSnapshot(page.Error!);
         return new([.. page.Keys.Zip(page.Entries, EntryOf)], page.Cursor, Math.Max(page.Count, page.Keys.Count));
     }
 

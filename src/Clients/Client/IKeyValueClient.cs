@@ -146,8 +146,9 @@ public interface IKeyValueClient
         throw new NotSupportedException($"{GetType().Name} has no transactions: implement TryTransactAsync.");
 
     /// <summary>
-    /// Lists keys in byte order. Each is read linearizably; the list as a whole is not a snapshot. Pages are fetched
-    /// during the enumeration; each has the deadline of one operation.
+    /// Lists keys in byte order. Each is read linearizably; for all at one instant, list a <see cref="KeyRange"/> with
+    /// <see cref="Consistency.Snapshot"/>. Pages are fetched during the enumeration; each has the deadline of one
+    /// operation.
     /// </summary>
     /// <param name="prefix">The prefix of the keys to list; empty: all.</param>
     /// <param name="values">Whether the entries include their values. If not, reading one throws.</param>

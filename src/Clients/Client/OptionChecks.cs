@@ -15,6 +15,8 @@ internal static class OptionChecks
     {
         options ??= new();
         CheckDeadline(options.Deadline, nameof(options));
+        if (options.Consistency == Consistency.Snapshot)
+            throw new ArgumentException("Consistency.Snapshot is for listings and counts: omit it.", nameof(options));
         return options.Consistency is < Consistency.Linearizable or > Consistency.Settled
             ? throw new ArgumentException($"{options.Consistency} is not a level of consistency.", nameof(options))
             : options;

@@ -10,8 +10,8 @@ namespace OrleansKv.Client;
 public static class RangeCalls
 {
     /// <summary>
-    /// Lists the keys of a range. Each is read linearizably; the list as a whole is not a snapshot. Pages are fetched
-    /// during the enumeration.
+    /// Lists the keys of a range. Each is read linearizably, or all at one instant if the range has
+    /// <see cref="Consistency.Snapshot"/>. Pages are fetched during the enumeration.
     /// </summary>
     /// <param name="values">Whether the entries include their values. If not, reading one throws.</param>
     /// <param name="limit">The maximum number of keys, or null for all. The store reads no more than that.</param>
@@ -31,7 +31,8 @@ public static class RangeCalls
 
     /// <summary>
     /// Counts the keys of a range without reading their values. A key that is created or deleted meanwhile, or has just
-    /// expired, may or may not be counted. The same holds for a key whose put had an unknown outcome.
+    /// expired, may or may not be counted. The same holds for a key whose put had an unknown outcome. For the exact
+    /// number at one instant, give the range <see cref="Consistency.Snapshot"/>.
     /// </summary>
     public static async Task<long> CountAsync(
         this IKeyValueClient client, KeyRange range, CancellationToken cancellationToken = default)
@@ -58,7 +59,7 @@ public static class RangeCalls
     public static async Task<KeyEntry?> TakeAsync(
         this IKeyValueClient client, KeyRange range, CancellationToken cancellationToken = default)
     {
-        var query = QueryOf(client, range) with { Mode = ListMode.Next };
+        var query = (QueryOf(client, range) with { Mode = ListMode.Next }).Checked();
         if (range.Prefix == "" && (string.IsNullOrEmpty(range.From) || range.To is null))
             throw new ArgumentException(
                 "A take from this range could delete any key: give it the Prefix of a queue, or both From and To.",
@@ -101,6 +102,7 @@ public static class RangeCalls
     internal static async Task<EntryPage> FilterAsync(
         IKeyValueClient client, ListQuery query, bool values, CancellationToken cancellationToken)
     {
+        if (query.IsSnapshot) throw new NotSupportedException($"{client.GetType().Name} has no snapshot listings.");
         var all = client.ListAsync(query.Checked().Prefix, values, cancellationToken)
             .Where(entry => query.Includes(entry.Key));
         if (query.Mode == ListMode.Count)

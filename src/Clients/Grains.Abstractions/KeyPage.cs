@@ -13,10 +13,10 @@ public sealed class KeyPage : IBudgetedAnswer
     /// </summary>
     [Id(1)] public IReadOnlyList<KeyRead> Entries { get; init; } = [];
 
-    /// <summary>The key after which the next page begins; null if the list is complete.</summary>
+    /// <summary>The <see cref="ListQuery.After"/> of the next page; null if the list is complete.</summary>
     [Id(2)] public string? Cursor { get; init; }
 
-    /// <summary>The error message if no majority answered in time; the page is then empty.</summary>
+    /// <summary>Why the page is empty, if no majority answered in time or a snapshot has expired.</summary>
     [Id(3)] public string? Error { get; init; }
 
     /// <inheritdoc cref="ListResult.Count"/>
@@ -26,6 +26,9 @@ public sealed class KeyPage : IBudgetedAnswer
     [Id(5)] internal bool IsOverloaded { get; init; }
 
     [Id(6)] internal AnswerEnd? End { get; set; }
+
+    /// <summary>Whether the <see cref="Error"/> is that the listing's snapshot has expired.</summary>
+    [Id(7)] internal bool IsSnapshotLost { get; init; }
 
     long IBudgetedAnswer.ValueBytes => Entries.Sum(entry => entry.Value?.Length ?? 0L);
 
@@ -49,7 +52,7 @@ public sealed class KeyPage : IBudgetedAnswer
 internal readonly record struct ListQuerySurrogate(
     [property: Id(0)] string Prefix, [property: Id(1)] string? After, [property: Id(2)] int Limit,
     [property: Id(3)] string? From, [property: Id(4)] string? To, [property: Id(5)] bool Descending,
-    [property: Id(6)] int Mode);
+    [property: Id(6)] int Mode, [property: Id(7)] int Consistency);
 
 [RegisterConverter]
 internal sealed class ListQueryConverter : IConverter<ListQuery, ListQuerySurrogate>
@@ -61,8 +64,10 @@ internal sealed class ListQueryConverter : IConverter<ListQuery, ListQuerySurrog
             To = surrogate.To,
             Descending = surrogate.Descending,
             Mode = (ListMode)surrogate.Mode,
+            Consistency = (Consistency)surrogate.Consistency,
         };
 
-    public ListQuerySurrogate ConvertToSurrogate(in ListQuery value) =>
-        new(value.Prefix, value.After, value.Limit, value.From, value.To, value.Descending, (int)value.Mode);
+    public ListQuerySurrogate ConvertToSurrogate(in ListQuery value) => new(
+        value.Prefix, value.After, value.Limit, value.From, value.To, value.Descending, (int)value.Mode,
+        (int)value.Consistency);
 }

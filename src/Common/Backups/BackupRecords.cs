@@ -58,6 +58,26 @@ internal sealed class BackupRecords
         Count(revision, isDeleted: false, hasHistory: false);
     }
 
+    /// <summary>Verifies the checksums of encoded entries, and adds them without copying.</summary>
+    /// <exception cref="FormatException">A record is damaged, incomplete, or not an entry.</exception>
+    public void AddEncoded(ReadOnlyMemory<byte> piece)
+    {
+        for (var rest = piece.Span; !rest.IsEmpty;)
+        {
+            var (revision, isDeleted, hasHistory) = BackupCodec.Peek(BackupCodec.Take(ref rest));
+            Count(revision, isDeleted, hasHistory);
+        }
+        _buffer.Add(piece);
+    }
+
+    /// <summary>Adds the entries of another page without copying.</summary>
+    public void Add(BackupRecords more)
+    {
+        foreach (var piece in more.Pieces) _buffer.Add(piece);
+        Totals += more.Totals;
+        HasHistories |= more.HasHistories;
+    }
+
     public List<BackupItem.Entry> Decode()
     {
         var entries = new List<BackupItem.Entry>();
@@ -92,6 +112,13 @@ internal sealed class BackupRecords
         public List<ReadOnlyMemory<byte>> Full { get; } = [];
 
         public ReadOnlyMemory<byte> Open => _open.AsMemory(0, _length);
+
+        public void Add(ReadOnlyMemory<byte> piece)
+        {
+            Full.AddRange(Open, piece);
+            _open = [];
+            _length = 0;
+        }
 
         public void Advance(int count) => _length += count;
 

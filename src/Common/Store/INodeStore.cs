@@ -29,6 +29,9 @@ internal interface INodeStore : IKeyValueStore
     /// <summary>Access to the receipts of commands; null if this store keeps none.</summary>
     ICommandStore? Commands => null;
 
+    /// <summary>Access to snapshot listings; null if this store has none.</summary>
+    ISnapshotListings? SnapshotListings => null;
+
     /// <summary>Runs a strictly serializable transaction.</summary>
     /// <returns>
     /// Committed without a value if the plan's last decision took effect. Committed with the stored result as its value

@@ -24,6 +24,7 @@ internal abstract class FolderWalk : FolderPages
         { From: "" } or { To: "" } => "A bound of the range is empty: name a key, or omit the bound.",
         { Prefix: "" } and ({ From: null } or { To: null }) =>
             "Name a prefix that is not empty, or both 'from' and 'to'. To delete every key, clear the store.",
+        { Consistency: Consistency.Snapshot } => "A range is deleted key by key: omit Consistency.Snapshot.",
         _ => ListQuery.Of(range, 1).Problem,
     };
 

@@ -14,4 +14,10 @@ public sealed record KeyRange
 
     /// <summary>Whether the highest key comes first. <see cref="From"/> is still the lower bound.</summary>
     public bool Descending { get; init; }
+
+    /// <summary>
+    /// How a listing or a count reads the range: each key linearizably, which is the default, or all keys at one
+    /// instant with <see cref="Consistency.Snapshot"/>.
+    /// </summary>
+    public Consistency Consistency { get; init; }
 }

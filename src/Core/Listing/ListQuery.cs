@@ -18,12 +18,24 @@ public sealed record ListQuery(string Prefix, string? After, int Limit)
     /// <summary>Whether the query asks for keys, for their count, or for the next key of a queue.</summary>
     public ListMode Mode { get; init; }
 
+    /// <inheritdoc cref="KeyRange.Consistency"/>
+    /// <remarks>The cursor of a snapshot is not a key: pass it unchanged, with the same range and direction.</remarks>
+    public Consistency Consistency { get; init; }
+
+    internal bool IsSnapshot => Consistency == Consistency.Snapshot;
+
     /// <summary>Whether the query is a simple ascending listing by prefix.</summary>
-    internal bool IsPlain => string.IsNullOrEmpty(From) && To is null && !Descending && Mode == ListMode.Keys;
+    internal bool IsPlain =>
+        string.IsNullOrEmpty(From) && To is null && !Descending && Mode == ListMode.Keys && !IsSnapshot;
 
     /// <summary>The request for the first page of a range.</summary>
-    public static ListQuery Of(KeyRange range, int limit) =>
-        new(range.Prefix, null, limit) { From = range.From, To = range.To, Descending = range.Descending };
+    public static ListQuery Of(KeyRange range, int limit) => new(range.Prefix, null, limit)
+    {
+        From = range.From,
+        To = range.To,
+        Descending = range.Descending,
+        Consistency = range.Consistency,
+    };
 
     /// <summary>Whether the key is in the range, and beyond the previous page.</summary>
     public bool Includes(string key) => key.StartsWith(Prefix, StringComparison.Ordinal)
@@ -37,7 +49,7 @@ public sealed record ListQuery(string Prefix, string? After, int Limit)
         Key.CheckPrefix(Prefix);
         if (From is not null) Key.CheckPrefix(From, "from");
         if (To is not null) Key.CheckPrefix(To, "to");
-        if (After is not null) Key.Existing(After, "after");
+        if (After is not null && !IsSnapshot) Key.Existing(After, "after");
         if (Problem is { } problem) throw new ArgumentException(problem);
         return this;
     }
@@ -47,6 +59,9 @@ public sealed record ListQuery(string Prefix, string? After, int Limit)
     {
         { Limit: < 1 or > Limits.PageKeys } => $"A page has 1 to {Limits.PageKeys} keys.",
         { Mode: < ListMode.Keys or > ListMode.Next } => $"{Mode} is not a mode of listing.",
+        { Consistency: not (Consistency.Linearizable or Consistency.Snapshot) } =>
+            "The consistency of a listing is linearizable (the default) or snapshot.",
+        { Mode: ListMode.Next, IsSnapshot: true } => "The next key of a queue cannot be read from a snapshot.",
         { To: "" } => "No key is below an empty 'to': omit it for a range without an upper bound.",
         { From: not null, To: not null } when KeyOrder.Instance.Compare(From, To) > 0 =>
             "'from' is above 'to'. 'from' is the lower bound, also when keys are listed backward: swap them.",

@@ -18,4 +18,11 @@ public enum Consistency
     /// and needs write permission for the key.
     /// </summary>
     Settled,
+
+    /// <summary>
+    /// For listings and counts: all pages show what was committed at one instant during the first request, with whole
+    /// transactions. While clients write, the first page may take about a second. Request each further page within
+    /// 30 s, or it fails with a <see cref="RequestRefusedException"/> of the type "no-snapshot".
+    /// </summary>
+    Snapshot,
 }

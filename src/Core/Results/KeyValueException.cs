@@ -106,4 +106,6 @@ public sealed class RequestRefusedException : KeyValueException
     public string? Type => Data[nameof(Type)] as string;
 
     internal string Detail => Data[nameof(Detail)] as string ?? Message;
+
+    internal static RequestRefusedException NoSnapshot(string detail) => new(409, "no-snapshot", detail);
 }

@@ -64,7 +64,7 @@ internal abstract record Refusal(string Message)
     public sealed record NotBegun()
         : Refusal("The batch took too long, or the node is stopping; send this operation again.");
 
-    /// <summary>A point-in-time backup cannot begin, or the snapshots that it was reading are lost.</summary>
+    /// <summary>A backup cannot begin, or the snapshots that a backup or a listing was reading are lost.</summary>
     public sealed record NoSnapshot(string Message) : Refusal(Message);
 
     /// <summary>The call conflicts with an unfinished restore, or with the way that a restore has ended.</summary>

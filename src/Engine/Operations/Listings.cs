@@ -19,6 +19,14 @@ internal static class Listings
         this StoreEngine engine, Caller caller, ListQuery query, Func<Value, long> bytesOf,
         CancellationToken cancellation)
     {
+        if (query.IsSnapshot)
+        {
+            // The store fills such a page itself, because only the store can make a cursor for it.
+            var page = await engine.ListAsync(caller, query, cancellation);
+            return page.Refusal is not null || caller.TryTake(page.Value.Keys.Sum(key => bytesOf(key.Entry.Value)))
+                ? page
+                : new Refusal.Overloaded();
+        }
         var keys = new List<ListedKey>();
         var (after, bytes) = (query.After, 0L);
         while (true)

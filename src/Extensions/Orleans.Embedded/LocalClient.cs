@@ -162,6 +162,7 @@ internal sealed class LocalClient(
             async stop => await Calls.ListAsync(valid, values, stop) switch
             {
                 { Refusal: Refusal.Overloaded refusal } => Overloaded<ListResult>(refusal),
+                { Refusal: Refusal.NoSnapshot lost } => throw RequestRefusedException.NoSnapshot(lost.Message),
                 { Value.Error: { } reason } when node.IsStranded => throw new StoreUnavailableException(reason),
                 { Value.Error: { } reason } => Busy<ListResult>(reason),
                 var found => new Attempt<ListResult>.Answered(found.OrThrow(), true),

@@ -75,6 +75,9 @@ internal sealed class PeerCatchUp(
     private int _copiesAsked;
     private volatile int _copiesDone;
 
+    /// <summary>The result that the callers of <see cref="CopyNowAsync"/> wait for, until their copy begins.</summary>
+    private TaskCompletionSource<bool>? _nextCopy;
+
     /// <summary>
     /// Whether this peer may be pulled from now. It is checked between pages, since a peer that should be copied first
     /// may connect later.
@@ -132,8 +135,11 @@ internal sealed class PeerCatchUp(
                 Volatile.Write(ref _pullingSince, long.MaxValue);
                 until = known.LastChange;
                 var asked = Volatile.Read(ref _copiesAsked);
-                var isDue = IsCaughtUp && asked > _copiesDone && isCurrent();
-                if (isDue && await TryCopyAsync(known.Epoch, cancellation) && isCurrent()) _copiesDone = asked;
+                var awaited = Interlocked.Exchange(ref _nextCopy, null);
+                var isDue = IsCaughtUp && (asked > _copiesDone || awaited is not null) && isCurrent();
+                var isCopied = isDue && await TryCopyAsync(known.Epoch, cancellation) && isCurrent();
+                if (isCopied) _copiesDone = asked;
+                awaited?.SetResult(isCopied);
             }
             else
             {
@@ -141,7 +147,7 @@ internal sealed class PeerCatchUp(
                 until = 0;
             }
             await _pause.PauseAsync(isWaiting ? clock.Timing.Ping : clock.Timing.CatchUp, cancellation);
-            var isAwaited = Volatile.Read(ref _copiesAsked) > _copiesDone;
+            var isAwaited = Volatile.Read(ref _copiesAsked) > _copiesDone || Volatile.Read(ref _nextCopy) is not null;
             if (until - _position > ShortPage && !isAwaited) await WaitAsync(Stagger, cancellation);
         }
     }
@@ -176,6 +182,18 @@ internal sealed class PeerCatchUp(
             await clock.PauseAsync(CopyPoll, cancellation);
         }
         return true;
+    }
+
+    /// <summary>
+    /// Like <see cref="AwaitCopyAsync"/>, but makes one attempt, and reports its end without delay. The task may never
+    /// complete if the peer is lost.
+    /// </summary>
+    public async Task<bool> CopyNowAsync()
+    {
+        var created = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var next = Interlocked.CompareExchange(ref _nextCopy, created, null) ?? created;
+        _pause.Wake();
+        return await next.Task;
     }
 
     /// <summary>Copies everything that the peer holds when it returns its last page.</summary>

@@ -74,10 +74,10 @@ internal sealed class KeyLister(
     }
 
     /// <summary>
-    /// Reads the expired keys of a range, which deletes them (rule R25). A count compares only the names of keys, and
-    /// would include these until the background work reaches them.
+    /// Reads the expired keys of a range, which deletes them (rule R25). A count or a snapshot would otherwise
+    /// include them until the background work reaches them.
     /// </summary>
-    private async Task ExpireAsync(KeySelection keys, long until, CancellationToken cancellation)
+    internal async Task ExpireAsync(KeySelection keys, long until, CancellationToken cancellation)
     {
         foreach (var overdue in FindOverdue(keys.Span).Where(key => keys.ShowsSystem || !key.IsSystem).Chunk(Parallel))
         {

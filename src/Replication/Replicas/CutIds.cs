@@ -12,10 +12,18 @@ internal static class CutIds
     private const int RandomBits = 46;
     private const long NonAdminFlag = 1L << 62;
 
-    public static long ForNonAdmin(string name, long random)
+    /// <summary>The bits that all ids of a caller have in common.</summary>
+    /// <param name="name">The name of a non-admin caller; null for an admin.</param>
+    public static long CallerOf(string? name) => name is null
+        ? 0
+        : NonAdminFlag | ((long)(Crc32C.Of(Encoding.UTF8.GetBytes(name)) & ushort.MaxValue) << RandomBits);
+
+    /// <summary>Draws a new id. It is random, so that it does not repeat after a restart.</summary>
+    /// <param name="caller">From <see cref="CallerOf"/>.</param>
+    public static long Next(long caller, Random random)
     {
-        long hash = Crc32C.Of(Encoding.UTF8.GetBytes(name)) & ushort.MaxValue;
-        return NonAdminFlag | (hash << RandomBits) | (random & ((1L << RandomBits) - 1));
+        var id = ((long)random.Next() << 31) + random.Next() + 1;
+        return IsNonAdmin(caller) ? caller | (id & ((1L << RandomBits) - 1)) : id;
     }
 
     public static bool IsNonAdmin(long id) => id >= NonAdminFlag;

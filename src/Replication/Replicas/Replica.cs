@@ -91,6 +91,7 @@ internal sealed class Replica : IDisposable
         Rows = new(store, Fail, time, offload);
         Scans = new(ParallelScans, ScanTimeout, time, offload);
         _cold = new(Node, _queue, Rows, IsCold);
+        Held = new(_queue, _cold);
         if (!_isLost && TryReadRow(PolicyTable.Key, out var policies)) _policyVersion = VersionOf(policies);
         _writer.Start(Run);
     }
@@ -124,6 +125,8 @@ internal sealed class Replica : IDisposable
     internal PreparedTerms Prepared { get; } = new();
 
     internal ReplicaSnapshots Snapshots { get; }
+
+    internal HeldRequests Held { get; }
 
     internal RowFetcher Rows { get; }
 
@@ -405,7 +408,7 @@ internal sealed class Replica : IDisposable
             Fail(e);
         }
         foreach (var (work, _) in _replies) work.Receiver.Receive(Node, Stopped);
-        foreach (var work in _queue.End().Concat(_cold.All)) work.Receiver.Receive(Node, Stopped);
+        foreach (var work in _queue.End().Concat(_cold.All).Concat(Held.All)) work.Receiver.Receive(Node, Stopped);
     }
 
     /// <summary>
@@ -417,7 +420,7 @@ internal sealed class Replica : IDisposable
         batch.Rows.EnsureCapacity(Math.Min(taken.Count, MaxBatch));
         var state = _store.State;
         var bytes = 0L;
-        while (_replies.Count < MaxBatch && bytes < FullBatchBytes && _cold.TryTake(taken, out var work))
+        while (_replies.Count < MaxBatch && bytes < FullBatchBytes && Held.TryTake(taken, out var work))
         {
             bytes += work.Bytes;
             _replies.Add((work, Stopped)); // it is answered even if the commit fails

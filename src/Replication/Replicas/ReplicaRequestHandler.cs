@@ -42,7 +42,7 @@ internal static class ReplicaRequestHandler
 
     private static bool MayReadDisk(Replica replica, PeerRequest request) => request switch
     {
-        PeerRequest.Protocol or PeerRequest.Recall => false,
+        PeerRequest.Protocol or PeerRequest.Recall or PeerRequest.Renew => false,
         // A transaction that reads a few keys in memory must not queue behind listings.
         PeerRequest.Ballots { Keys: { Count: <= FewKeys } keys } => keys.Any(replica.Rows.IsCold),
         _ => true,
@@ -106,6 +106,10 @@ internal static class ReplicaRequestHandler
                 break;
             case PeerRequest.Release m:
                 replica.Snapshots.Release(m.Id);
+                reply(new PeerReply.Snapshot(null));
+                break;
+            case PeerRequest.Renew m:
+                replica.Snapshots.Renew(m);
                 reply(new PeerReply.Snapshot(null));
                 break;
             case PeerRequest.Digest m:

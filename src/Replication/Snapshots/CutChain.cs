@@ -16,20 +16,22 @@ internal sealed class CutChain(ReplicaSet replicas, OperationClock clock, Replic
     /// The fewest milliseconds between two pauses of this replica's writes. A snapshot in between succeeds only if
     /// nothing is written meanwhile.
     /// </summary>
-    private const int HoldInterval = 1000;
+    public const int HoldInterval = 1000;
 
     /// <summary>
     /// When writes may be paused again, on <see cref="OperationClock.Now"/>. Only the writer thread uses it.
     /// </summary>
     private long _nextHold;
 
-    /// <summary>Like <see cref="_nextHold"/>, for non-admin callers, so that they cannot use up every pause.</summary>
+    /// <summary>
+    /// Like <see cref="_nextHold"/>, for listings and non-admin callers, so that they cannot use up every pause.
+    /// </summary>
     private long _nextNonAdminHold;
 
     /// <summary>
     /// The longest pause of writes, in milliseconds: short enough that no peer is suspected and no round times out.
     /// </summary>
-    private int LongestHold => Math.Min(200, Math.Min(clock.Timing.Suspicion, clock.Timing.Round) / 5);
+    public int LongestHold => Math.Min(200, Math.Min(clock.Timing.Suspicion, clock.Timing.Round) / 5);
 
     /// <summary>
     /// Takes this replica's snapshot, and passes the request on to the next replica. Replies exactly once. After a
@@ -42,6 +44,15 @@ internal sealed class CutChain(ReplicaSet replicas, OperationClock clock, Replic
         else replica.Hold(hold => PassOn(cut, hold, reply), why => reply(new PeerReply.Snapshot(why)));
     }
 
+    /// <summary>Uses up the next pause of writes for this kind of caller, if one is due. Writer thread only.</summary>
+    public bool TryTakeHold(bool isAdmin)
+    {
+        ref var nextHold = ref isAdmin ? ref _nextHold : ref _nextNonAdminHold;
+        if (clock.Now < nextHold) return false;
+        nextHold = clock.Now + HoldInterval;
+        return true;
+    }
+
     private void PassOn(PeerRequest.Cut cut, CommitHold hold, Action<PeerReply> reply)
     {
         var next = replicas.Links.Skip(1).FirstOrDefault(link => cut.Rest.Contains(link.Node));
@@ -52,9 +63,7 @@ internal sealed class CutChain(ReplicaSet replicas, OperationClock clock, Replic
             reply(new PeerReply.Snapshot(refusal));
             return;
         }
-        ref var nextHold = ref CutIds.IsNonAdmin(cut.Id) ? ref _nextNonAdminHold : ref _nextHold;
-        if (clock.Now >= nextHold) nextHold = clock.Now + HoldInterval;
-        else hold.End();
+        if (!TryTakeHold(isAdmin: !CutIds.IsNonAdmin(cut.Id))) hold.End();
         var limit = clock.Time.CreateTimer(
             _ => hold.End(), null, TimeSpan.FromMilliseconds(LongestHold), Timeout.InfiniteTimeSpan);
         next!.Send(cut with { Rest = cut.Rest - NodeSet.Of([next.Node]) }, answer =>

@@ -12,6 +12,7 @@ namespace OrleansKv.Replication.Snapshots;
 /// <summary>
 /// Builds one page of a backup, solely from the snapshots that a majority took at the same instant (rules R82 to R85).
 /// Where they differ, one snapshot sends its entries; the others send ballots, and entries only where theirs are newer.
+/// A page of a snapshot listing is built in the same way, from a single snapshot (rule R204).
 /// </summary>
 internal sealed class SnapshotMerge(ReplicaSet replicas, OperationClock clock, long cut, NodeSet holders)
 {
@@ -38,12 +39,21 @@ internal sealed class SnapshotMerge(ReplicaSet replicas, OperationClock clock, l
     /// <summary>Why a page could not be read.</summary>
     public string? Problem { get; private set; }
 
-    /// <summary>Reads the next page of the backup.</summary>
+    /// <summary>Whether the problem is that a replica no longer has its snapshot.</summary>
+    public bool IsLost { get; private set; }
+
+    /// <summary>
+    /// Whether the page is for a listing, which needs no histories, and turns to another replica instead of waiting.
+    /// </summary>
+    public bool IsListing { get; init; }
+
+    /// <summary>Reads the next page.</summary>
     /// <param name="installs">Whether to complete a clear that only some snapshots have (rule R63).</param>
+    /// <param name="skipsDeleted">Whether deleted keys must not count toward the limit, which is slower.</param>
     /// <returns>Null if a snapshot is lost.</returns>
-    public async Task<MergedPage?> ReadAsync(KeySelection keys, int limit, bool installs)
+    public async Task<MergedPage?> ReadAsync(KeySelection keys, int limit, bool installs, bool skipsDeleted = false)
     {
-        if (await TryReadBlockAsync(keys, limit) is { } block) return block;
+        if (!skipsDeleted && !keys.Descending && await TryReadBlockAsync(keys, limit) is { } block) return block;
         if (await MergeAsync(keys, limit) is not { } merged) return null;
         var (pages, winners, rest, disputed) = merged;
         var epoch = pages.Max(page => page.Epoch);
@@ -65,13 +75,13 @@ internal sealed class SnapshotMerge(ReplicaSet replicas, OperationClock clock, l
     }
 
     /// <summary>
-    /// Reads the page from this node's snapshot alone, if all snapshots have the same digest (rule R140).
+    /// Reads the page from one snapshot, if all snapshots have the same digest (rule R140).
     /// </summary>
     /// <returns>Null if they have to be merged.</returns>
     private async Task<MergedPage?> TryReadBlockAsync(KeySelection keys, int limit)
     {
         var links = replicas.Links.Where(link => holders.Contains(link.Node)).ToArray();
-        if (_nodes[0] != replicas.Self || links.Length < _nodes.Length) return null;
+        if ((_nodes[0] != replicas.Self && !IsListing) || links.Length < _nodes.Length) return null;
         var ask = new PeerRequest.Block(keys, limit, cut);
         var others = links.Skip(1).Select(link => link.AskAsync(ask, replicas)).ToArray();
         var replies = await Task.WhenAll([links[0].AskAsync(ask with { WithRecords = true }, replicas), .. others]);
@@ -106,7 +116,11 @@ internal sealed class SnapshotMerge(ReplicaSet replicas, OperationClock clock, l
 
     private async Task<Merged?> MergeAsync(KeySelection keys, int limit)
     {
-        var ask = new PeerRequest.Page(keys, limit, PeerRequest.Page.MaxBytes) { Snapshot = cut };
+        var ask = new PeerRequest.Page(keys, limit, PeerRequest.Page.MaxBytes)
+        {
+            Snapshot = cut,
+            SkipsHistories = IsListing,
+        };
         if (await AskAllAsync(ask) is not { } pages) return null;
         var epoch = pages.Max(page => page.Epoch);
         var merge = new PageMerge(pages, keys);
@@ -147,7 +161,7 @@ internal sealed class SnapshotMerge(ReplicaSet replicas, OperationClock clock, l
     }
 
     private static KeySelection After(KeySelection keys, Key last) =>
-        keys with { Span = keys.Span.After(last.Text, descending: false) };
+        keys with { Span = keys.Span.After(last.Text, keys.Descending) };
 
     /// <summary>
     /// Fetches the newest entries that only other snapshots have. They lie within the page that each snapshot has
@@ -190,14 +204,20 @@ internal sealed class SnapshotMerge(ReplicaSet replicas, OperationClock clock, l
         while (true)
         {
             if (replicas.Links.FirstOrDefault(link => link.Node == node) is not { } holder)
-                return Fail<PeerReply.Page>($"{node}, which has a snapshot of this backup, is not a voter.");
+                return Lost($"{node}, which has a snapshot of this backup, is not a voter.");
             var reply = await holder.AskAsync(ask, replicas);
             if (reply is PeerReply.Page page) return page;
-            if (reply is PeerReply.Snapshot { Problem: { } lost }) return Fail<PeerReply.Page>(lost);
-            if (clock.IsPast(_deadline))
+            if (reply is PeerReply.Snapshot { Problem: { } lost }) return Lost(lost);
+            if (IsListing || clock.IsPast(_deadline))
                 return Fail<PeerReply.Page>($"{node}, which has a snapshot of this backup, does not answer.");
             await clock.PauseAsync(RetryPause, CancellationToken.None);
         }
+    }
+
+    private PeerReply.Page? Lost(string problem)
+    {
+        IsLost = true;
+        return Fail<PeerReply.Page>(problem);
     }
 
     private T? Fail<T>(string problem) where T : class

@@ -54,7 +54,7 @@ internal sealed class SnapshotReader(
         return new SnapshotPage.Read(page.Records, new(next?.ToString(), page.HighestRevision, page.Disputed));
     }
 
-    private async Task<bool> MayServeAsync() =>
+    public async Task<bool> MayServeAsync() =>
         role.HasVote
         && (replicas.ReachesMajority || await replicas.AwaitMajorityAsync(clock.Deadline));
 
@@ -101,9 +101,7 @@ internal sealed class SnapshotReader(
         var chain = replicas.SmallestQuorum(quorum, link => link.HasRoom || link.Node == replicas.Self, turn)
             ?? replicas.SmallestQuorum(quorum, _ => true, turn);
         if (chain is not { } nodes) return default;
-        // Random, so that it does not repeat after a restart.
-        var id = ((long)seeds.Next() << 31) + seeds.Next() + 1;
-        if (reader is not null) id = CutIds.ForNonAdmin(reader, id);
+        var id = CutIds.Next(CutIds.CallerOf(reader), seeds);
         var cut = new PeerRequest.Cut(id, nodes - NodeSet.Of([replicas.Self]))
         {
             ConfigurationEpoch = quorum.ConfigurationEpoch,
@@ -118,7 +116,7 @@ internal sealed class SnapshotReader(
     /// Tells the replicas to drop their snapshots. A replica that misses this drops its snapshot when it has been
     /// unused for a while.
     /// </summary>
-    private void Release(long cut, NodeSet nodes)
+    public void Release(long cut, NodeSet nodes)
     {
         foreach (var link in replicas.Links.Where(link => nodes.Contains(link.Node)))
             link.Send(new PeerRequest.Release(cut), _ => { });

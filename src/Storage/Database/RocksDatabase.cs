@@ -38,8 +38,9 @@ internal sealed class RocksDatabase : IDisposable
     private readonly long _manifestBytes;
     private readonly bool _isOpen;
 
-    /// <summary>The handles of the open snapshots. Also the lock for releasing one.</summary>
-    private readonly HashSet<nint> _snapshots = [];
+    /// <summary>The serial numbers of the open snapshots, by handle. Also the lock for releasing one.</summary>
+    private readonly Dictionary<nint, long> _snapshots = [];
+    private long _lastSnapshot;
     private volatile bool _isStopped;
     private volatile bool _isClosed;
     private int _uses;
@@ -113,13 +114,16 @@ internal sealed class RocksDatabase : IDisposable
         ThrowIf(error);
     }
 
-    /// <summary>Whether any snapshot is open. Compaction cannot free the records that a snapshot still sees.</summary>
-    public bool HasSnapshots
+    /// <summary>The serial number of the newest snapshot, open or not; 0 before the first.</summary>
+    public long LastSnapshot => Volatile.Read(ref _lastSnapshot);
+
+    /// <summary>
+    /// Whether a snapshot with this serial number or a lower one is open. Compaction cannot free the records that a
+    /// snapshot still sees.
+    /// </summary>
+    public bool HasSnapshotsUpTo(long serial)
     {
-        get
-        {
-            lock (_snapshots) return _snapshots.Count > 0;
-        }
+        lock (_snapshots) return _snapshots.Values.Any(open => open <= serial);
     }
 
     /// <summary>Takes a RocksDB snapshot, whose handle must be passed to <see cref="ReleaseSnapshot"/>.</summary>
@@ -127,7 +131,7 @@ internal sealed class RocksDatabase : IDisposable
     {
         using var use = Use();
         var snapshot = rocksdb_create_snapshot(_database);
-        lock (_snapshots) _snapshots.Add(snapshot);
+        lock (_snapshots) _snapshots.Add(snapshot, ++_lastSnapshot);
         return snapshot;
     }
 
@@ -449,7 +453,7 @@ internal sealed class RocksDatabase : IDisposable
         lock (_snapshots)
         {
             // Closing the database does not free its open snapshots.
-            foreach (var snapshot in _snapshots) rocksdb_release_snapshot(_database, snapshot);
+            foreach (var snapshot in _snapshots.Keys) rocksdb_release_snapshot(_database, snapshot);
             _snapshots.Clear();
         }
     }

@@ -12,6 +12,8 @@ internal sealed class MemorySnapshot(MemoryStore store) : IStoreSnapshot
 
     public long ConfigurationEpoch => _copy.ConfigurationEpoch;
 
+    public long LastChange => _copy.LastChange;
+
     public bool IsOpen => _isOpen;
 
     public bool IsSpaceNeeded => store.Room > _copy.Room;

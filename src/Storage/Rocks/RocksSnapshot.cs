@@ -25,6 +25,7 @@ internal sealed class RocksSnapshot : IStoreSnapshot
         var meta = MetaRow.Load(store.Database, _handle).State;
         State = meta.State;
         ConfigurationEpoch = meta.Configuration?.ConfigurationEpoch ?? 0;
+        LastChange = meta.LastChange;
         Stored = meta.Census;
     }
 
@@ -34,6 +35,8 @@ internal sealed class RocksSnapshot : IStoreSnapshot
     public ReplicaState State { get; }
 
     public long ConfigurationEpoch { get; }
+
+    public long LastChange { get; }
 
     public bool IsOpen => Volatile.Read(ref _handle) != 0;
 

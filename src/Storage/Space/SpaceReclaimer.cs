@@ -47,6 +47,9 @@ internal sealed class SpaceReclaimer : IDisposable
     private volatile bool _isExact; // otherwise more may be superseded than is known: there was no compaction yet
     private int _isSwept;
     private long? _failedAt; // it returned nothing
+
+    /// <summary>The serial number of the newest snapshot that a due compaction waits for; null if none waits.</summary>
+    private long? _awaitedSnapshot;
     private Task _running = Task.CompletedTask;
     private bool _mayHaveOldFiles;
     private bool _isDisposed;
@@ -120,7 +123,8 @@ internal sealed class SpaceReclaimer : IDisposable
                 _throwIfMoved();
 
                 var emptiesLog = _reserve.IsOnlyOverQuota && _log?.Bytes > SmallestGain;
-                var plan = _database.HasSnapshots || IsPausing() ? null : Plan();
+                var plan = IsPausing() ? null : Plan();
+                if (WaitsForSnapshots(isDue: plan is not null)) plan = null;
                 if (!emptiesLog && plan is null) return;
                 // A thread of its own: it is blocked for as long as the flush and the compaction take.
                 _running = Task.Factory.StartNew(
@@ -137,6 +141,17 @@ internal sealed class SpaceReclaimer : IDisposable
                 _failedAt = _time.GetTimestamp();
             }
         }
+    }
+
+    /// <summary>
+    /// Whether a snapshot that was open when the compaction became due is still open. Later ones do not see the
+    /// superseded records, and are not awaited: listings that overlap would otherwise prevent every compaction.
+    /// </summary>
+    private bool WaitsForSnapshots(bool isDue)
+    {
+        var last = _awaitedSnapshot ?? _database.LastSnapshot;
+        _awaitedSnapshot = isDue && _database.HasSnapshotsUpTo(last) ? last : null;
+        return _awaitedSnapshot is not null;
     }
 
     /// <summary>Whether enough bytes are superseded to justify a compaction. A nearly full disk needs fewer.</summary>

@@ -64,7 +64,7 @@ public class ExportTests
 
     /// <summary>A token may be limited to the prefix, and the replicas keep only a few snapshots.</summary>
     [Fact]
-    public async Task Every_page_is_requested_with_the_prefix_and_without_a_snapshot_or_histories()
+    public async Task Every_page_is_requested_with_the_prefix_and_without_histories()
     {
         await using var cluster = await ApiCluster.StartAsync();
         var lines = await FillTwoPagesAsync(cluster, "a&b+/");
@@ -78,6 +78,10 @@ public class ExportTests
             return Task.FromResult(false);
         };
         Assert.Equal(string.Concat(lines), await ExportAsync(cluster, "--prefix", "a&b+/"));
+        // The last request is for the counters of sequences.
+        Assert.Equal(["consistency limit prefix", "consistency cursor limit prefix", "limit prefix"], parameters);
+        parameters.Clear();
+        Assert.Equal(string.Concat(lines), await ExportAsync(cluster, "--prefix", "a&b+/", "--key-by-key"));
         Assert.Equal(["limit prefix", "cursor limit prefix"], parameters.Distinct());
     }
 
@@ -98,8 +102,9 @@ public class ExportTests
         Assert.NotNull(failedPort);
     }
 
-    [Fact]
-    public async Task A_page_that_is_read_after_a_clear_has_no_cleared_keys()
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public async Task A_clear_between_two_pages_affects_only_an_export_that_is_no_snapshot(bool isKeyByKey)
     {
         await using var cluster = await ApiCluster.StartAsync();
         var lines = await FillTwoPagesAsync(cluster, "k");
@@ -108,7 +113,41 @@ public class ExportTests
             if (context.Request.Query.ContainsKey("cursor")) await cluster.Store.ClearAsync(0, default);
             return false;
         };
-        Assert.Equal(string.Concat(lines[..Limits.PageKeys]), await ExportAsync(cluster));
+        Assert.Equal(
+            string.Concat(isKeyByKey ? lines[..Limits.PageKeys] : lines),
+            await ExportAsync(cluster, isKeyByKey ? ["--key-by-key"] : []));
+    }
+
+    [Fact]
+    public async Task An_export_whose_snapshot_is_lost_fails_and_has_written_nothing()
+    {
+        await using var cluster = await ApiCluster.StartAsync();
+        await FillTwoPagesAsync(cluster, "k");
+        cluster.Fault = context =>
+        {
+            if (context.Request.Query.ContainsKey("cursor")) cluster.Store.LoseSnapshots();
+            return Task.FromResult(false);
+        };
+        var terminal = cluster.Terminal();
+        Assert.Equal(ExitCode.Unavailable, await terminal.RunAsync("export"));
+        Assert.Contains("has expired", $"{terminal.Error}", StringComparison.Ordinal);
+        Assert.Empty(terminal.Bytes);
+    }
+
+    [Fact]
+    public async Task Keys_are_listed_and_counted_from_a_snapshot_on_request()
+    {
+        await using var cluster = await ApiCluster.StartAsync();
+        var keys = (await FillTwoPagesAsync(cluster, "k")).Length;
+        cluster.Fault = async context =>
+        {
+            if (context.Request.Query.ContainsKey("cursor")) await cluster.Store.ClearAsync(0, default);
+            return false;
+        };
+        var (count, list) = (cluster.Terminal(), cluster.Terminal());
+        Assert.Equal(ExitCode.Ok, await count.RunAsync("keys", "--snapshot", "--count"));
+        Assert.Equal(ExitCode.Ok, await list.RunAsync("keys", "--snapshot"));
+        Assert.Equal((keys, keys), (int.Parse($"{count.Out}"), $"{list.Out}".Count('\n')));
     }
 
     [Fact]

@@ -87,6 +87,12 @@ public sealed class FrontEndNode : IAsyncLifetime, ILocalEngine, IStoreSilos
         _folder.Dispose();
     }
 
+    /// <summary>Lets the idle time of all snapshots pass.</summary>
+    public void ExpireSnapshots()
+    {
+        while (_replica.Replica.Snapshots.Count > 0) _replica.Replica.Snapshots.Tick();
+    }
+
     public HttpKeyValueClient NewHttpClient(string token) =>
         new(new() { Nodes = { Url }, CaFile = CaFile, Token = token, LearnNodes = false });
 

@@ -51,6 +51,8 @@ internal sealed class GuardedStore(INodeStore inner) : INodeStore
     public ValueTask<Outcome> ChangeAsync(Key key, Change change, CancellationToken cancellationToken) =>
         ChangeAsync(key, change, Arrival.Now(TimeProvider.System), cancellationToken);
 
+    public ISnapshotListings? SnapshotListings => inner.SnapshotListings;
+
     public ValueTask<SnapshotPage> ReadSnapshotAsync(
         string prefix, SnapshotCursor? cursor, int limit, CancellationToken cancellationToken, string? reader) =>
         inner.ReadSnapshotAsync(prefix, cursor, limit, cancellationToken, reader);

@@ -92,6 +92,14 @@ public sealed class GoldenTests
         },
         { new PeerRequest.Cut(7, new(0b1100)), "29" + "07" + "0C000000" },
         { new PeerRequest.Release(7), "2A" + "07" },
+        {
+            new PeerRequest.Block(new(new("a", null), false, false), 5, 7) { WithRecords = true },
+            "46" + "0161" + "00" + "0000" + "05" + "07"
+        },
+        { new PeerRequest.JoinCut(7), "47" + "07" },
+        { new PeerRequest.Align(new(0b1100), Holds: true), "48" + "0C000000" + "01" },
+        { new PeerRequest.AlignedCut(300, [7, 8]), "49" + "AC02" + "02" + "0708" },
+        { new PeerRequest.Renew(7, IsFinished: true), "4A" + "07" + "01" },
         { new PeerRequest.Census(new(new("a", null), false, false)), "2C" + "0161" + "00" + "0000" },
         { new PeerRequest.Block(new(new("a", null), false, false), 5, 7), "2D" + "0161" + "00" + "0000" + "05" + "07" },
         { new PeerRequest.Count(new(new("a", null), false, false), 5), "2B" + "0161" + "00" + "0000" + "05" },
@@ -183,6 +191,12 @@ public sealed class GoldenTests
             new PeerReply.Block(3, new(4, 5), null, 9) { IsBusy = true },
             "2D" + "03" + "0400000000000000" + "0500000000000000" + "00" + "09" + "01"
         },
+        {
+            new PeerReply.Block(3, new(4, 5), null, 9) { Records = new() },
+            "46" + "03" + "0400000000000000" + "0500000000000000" + "00" + "09" + "00" + "00"
+        },
+        { new PeerReply.Joined(7, new(0b1100)), "47" + "07" + "0C000000" },
+        { new PeerReply.Aligned(3, 300), "48" + "03" + "AC02" },
         { new PeerReply.Next(Z), "18" + "01" + "017A" },
         { new PeerReply.Message([1, 2]), "38" + "020102" },
         { new PeerReply.Recalled(new(null, new(300, new(Time)))), "19" + "00" + "AC02" + TimeHex },

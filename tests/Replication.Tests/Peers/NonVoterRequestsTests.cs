@@ -38,6 +38,7 @@ public sealed class NonVoterRequestsTests
             new PeerRequest.News(Samples.A, new(true, 0, 0, 0, 0, VotersEpoch, false)),
             new PeerRequest.Cut(1, default), new PeerRequest.Release(1), new PeerRequest.Wound(default),
             new PeerRequest.ForwardStep(K, new LockStep.Release(default, null), 1),
+            new PeerRequest.JoinCut(0), new PeerRequest.Align(default, true), new PeerRequest.AlignedCut(1, []),
         ];
         Assert.All(refused, request => Assert.False(NonVoterRequests.IsAllowed(request, VotersEpoch)));
     }

@@ -46,7 +46,7 @@ public sealed class SnapshotHostTests
             for (var i = 0; i < 4; i++) cut = await TakeAsync(Admin with { Grant = new($"{reader}", Role.Read, []) });
             Assert.EndsWith("4 snapshots for this token.", RefusalAtPeer(cut + 1));
         }
-        Assert.EndsWith("without the role 'admin'.", RefusalAtPeer(Replicas.CutIds.ForNonAdmin("another", 1)));
+        Assert.EndsWith("without the role 'admin'.", RefusalAtPeer(Replicas.CutIds.CallerOf("another") + 1));
         await TakeAsync(Admin);
 
         async Task<long> TakeAsync(Caller caller) => SnapshotCursor.Parse(

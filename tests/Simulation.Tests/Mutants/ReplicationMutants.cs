@@ -24,6 +24,7 @@ internal static class ReplicationMutants
         .. VoterChangeMutants.All, .. RecoveryMutants.All,
         .. RetryMutants.All,
         .. GroupMutants.All,
+        .. SnapshotListingMutants.All,
         .. StrandedMutants.All, .. FailedWriteMutants.All,
         .. HistoryMutants.All, .. RestoreMutants.All,
         .. SlownessMutants.All,

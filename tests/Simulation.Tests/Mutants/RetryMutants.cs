@@ -77,7 +77,7 @@ internal static class RetryMutants
         Wrong("a retry is dated before the clocks are measured again", "OneClockSteps",
             new(typeof(RetryDates), "DateAsync", "await clockWait.UntilKnownAsync(deadline);", "")),
         Wrong("a key that may not have been written proves a transaction", "AQuietKeyProvesATransaction",
-            new(typeof(Transactions), "HasNotRun", "!MayFindNothing(step.Change!) &&", "")),
+            new(typeof(Transactions), "HasNotRun", "!MayFindNothing(step) &&", "")),
         Wrong("a key of one list proves the other", "AQuietKeyProvesATransaction",
             new(typeof(Transactions), "Plan", "&& HasNotRun(request.Else, isUntouched)", "")),
         Wrong("every key keeps every returned value", "AReturnedValueStaysWithItsKey",

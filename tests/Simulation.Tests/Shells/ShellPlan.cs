@@ -166,6 +166,9 @@ internal sealed record ShellPlan(int Seed)
 
     /// <summary>Mean time between two backups; 0 never.</summary>
     public long BackupEvery { get; init; }
+
+    /// <summary>Mean time between two snapshot listings, in a run with transactions; 0 never.</summary>
+    public long SnapshotEvery { get; init; }
     public double Delete { get; init; } = 0.2;
     public double Conditional { get; init; } = 0.3;
     public double Read { get; init; } = 0.3;

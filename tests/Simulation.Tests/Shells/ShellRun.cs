@@ -95,6 +95,7 @@ internal sealed class ShellRun : ISimulation
         if (_world.Plan.Verifies) _world.Verifier.Start();
         _world.Watchers.Start();
         _world.Backups.Start();
+        _world.Snapshots.Start();
         _world.Stranding.Start();
         _world.Loop.Run(
             Horizon, () => clients.TrueForAll(c => c.IsDone) && _world.Transactions.IsDone && _world.Stranding.IsDone);
@@ -106,6 +107,7 @@ internal sealed class ShellRun : ISimulation
         _world.Transactions.Finish();
         ReadAll(_world.Stranding.Keys);
         _world.Backups.TakeLast();
+        _world.Snapshots.TakeLast();
         return _world.Transactions.Verdict(_judge) ?? _judge.Check(_world.Stranding.Keys);
     }
 

@@ -21,6 +21,19 @@ internal static class ShellThemes
             ["transaction-backups"] = plan => Transactions(plan) with { BackupEvery = 100 },
             ["changing-backups"] = plan => Backups(Changes(plan)) with { Keys = 4, ThinkTime = 100 },
             ["replaced-backups"] = plan => Backups(Replaced(plan)) with { Keys = 3, Clients = 3, ThinkTime = 100 },
+            ["snapshots"] = Snapshots,
+            ["snapshots-with-a-dead-node"] = plan => Snapshots(plan) with
+            {
+                Voters = 3,
+                HasDeadNode = true,
+                CrashEvery = 0,
+                PartitionEvery = 0,
+            },
+            ["snapshots-and-clears"] = plan => Snapshots(plan) with { Clear = 0.1, Retry = 0 },
+            ["snapshots-and-erasing"] = plan =>
+                Snapshots(plan) with { Delete = 0.5, Retry = 0, Timing = Snapshots(plan).Timing with { Grace = 3500 } },
+            ["snapshots-and-nodes"] = plan =>
+                plan.Seed % 3 == 0 ? Snapshots(Replaced(plan)) : Changing(Snapshots(plan)),
             ["missed"] = Missed,
             ["clears"] = Clears,
             ["floors"] = Floored,
@@ -163,6 +176,10 @@ internal static class ShellThemes
         LosesDisk = false,
         GoesBackward = false,
     };
+
+    /// <summary>Nothing expires, because a snapshot may show a value that has just become overdue.</summary>
+    private static ShellPlan Snapshots(ShellPlan plan) =>
+        Transactions(plan) with { SnapshotEvery = 150, Expiring = 0, ThinkTime = 150 };
 
     /// <summary>Lives so short that a commit is often cut off.</summary>
     internal static ShellPlan Restarts(ShellPlan plan) => plan with

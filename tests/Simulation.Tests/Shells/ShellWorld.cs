@@ -25,6 +25,7 @@ internal sealed class ShellWorld : SimulatedWorld
         Watchers = new(this);
         Transactions = new(this);
         Backups = new(this);
+        Snapshots = new(this);
         Changer = new(this);
         Shrinker = new(this);
         Copier = new(this);
@@ -44,6 +45,7 @@ internal sealed class ShellWorld : SimulatedWorld
 
     public TransactionHistory Transactions { get; }
     public ShellBackups Backups { get; }
+    public ShellSnapshots Snapshots { get; }
     public ShellVoterChanger Changer { get; }
     public ShrinkingOperator Shrinker { get; }
     public DivergedCopies Copier { get; }

@@ -67,9 +67,9 @@ public sealed class SnapshotTests : IDisposable
             return true;
         });
         Assert.Empty(Rows(first, KeySpan.All));
-        Assert.True(store.Database.HasSnapshots);
+        Assert.True(store.Database.HasSnapshotsUpTo(store.Database.LastSnapshot));
         store.Dispose();
-        Assert.False(store.Database.HasSnapshots);
+        Assert.False(store.Database.HasSnapshotsUpTo(store.Database.LastSnapshot));
         second.Dispose();
         Assert.False(first.IsOpen || second.IsOpen);
     }

@@ -42,6 +42,21 @@ public sealed class SpaceTests : IDisposable
         for (var i = 1490; i < 1500; i++) Assert.Equal(Large(i), store.Read(Samples.Key(i % 10)));
     }
 
+    [Fact]
+    public async Task Space_is_returned_although_some_snapshot_is_always_open()
+    {
+        using var store = RocksStore.Open(_folder.Path, Samples.A, new() { MemtableBytes = MiB });
+        var open = store.Snapshot();
+        for (var i = 0; i < 1500; i++) store.Put(Samples.Key(i % 10), Large(i));
+        await Poll.UntilAsync("the space is returned", () =>
+        {
+            using var older = open;
+            open = store.Snapshot();
+            return store.DiskBytes < 90 * MiB;
+        });
+        open.Dispose();
+    }
+
     [Theory]
     [InlineData(20_000, 4)]
     [InlineData(200, 400)]

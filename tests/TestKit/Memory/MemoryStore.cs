@@ -8,10 +8,11 @@ using OrleansKv.Replication.Transactions;
 namespace OrleansKv.TestKit.Memory;
 
 /// <summary>A correct store of one process: entries change as in a proposer, under a lock.</summary>
-internal sealed class MemoryStore(TimeProvider clock) : IKeyValueStore
+internal sealed class MemoryStore(TimeProvider clock) : IKeyValueStore, ISnapshotListings
 {
     private readonly Dictionary<Key, Entry> _entries = [];
     private readonly Dictionary<long, (BackupItem.Entry[] Entries, long Floor)> _snapshots = [];
+    private readonly Dictionary<long, MemoryStore> _listings = [];
     private readonly Lock _lock = new();
     private long _epoch;
     private long _floor;
@@ -156,9 +157,39 @@ internal sealed class MemoryStore(TimeProvider clock) : IKeyValueStore
         }
     }
 
+    Task<(ListingCursor? Start, string? Problem)> ISnapshotListings.BeginAsync(
+        ListQuery query, string? reader, CancellationToken cancellationToken)
+    {
+        lock (_lock)
+        {
+            if (!TakesSnapshots) return Task.FromResult<(ListingCursor?, string?)>((null, "The disk is full."));
+            var copy = _listings[++_cuts] = new(clock) { _epoch = _epoch };
+            foreach (var (key, entry) in _entries) copy._entries[key] = entry;
+            return Task.FromResult<(ListingCursor?, string?)>((new(_cuts, 1, ""), null));
+        }
+    }
+
+    async Task<SnapshotPage> ISnapshotListings.ReadAsync(
+        ListQuery query, ListingCursor cursor, CancellationToken cancellationToken)
+    {
+        MemoryStore? copy;
+        lock (_lock) copy = _listings.GetValueOrDefault(cursor.Cut);
+        if (copy is null) return new SnapshotPage.Failed("The snapshot of this listing has expired.");
+        var page = await copy.ListAsync(query with { After = cursor.Bound == "" ? null : cursor.Bound }, default);
+        var next = page.Cursor is { } last ? (cursor with { Bound = last }).ToText(query) : null;
+        return new SnapshotPage.Read(BackupRecords.Of(page.Keys.Select(BackupItem.Entry.Of)), new(next, 0, 0))
+        {
+            Count = page.Count,
+        };
+    }
+
     public void LoseSnapshots()
     {
-        lock (_lock) _snapshots.Clear();
+        lock (_lock)
+        {
+            _snapshots.Clear();
+            _listings.Clear();
+        }
     }
 
     private IEnumerable<BackupItem.Entry> Entries(string prefix) => _entries.Keys

@@ -18,6 +18,8 @@ internal static class TestEngine
 
         public IRestoreStore? Restores => (store as MemoryStore)?.Restores;
 
+        public ISnapshotListings? SnapshotListings => store as MemoryStore ?? (store as HookedStore)?.Inner;
+
         public ValueTask<ReadResult> GetAsync(Key key, Consistency consistency, CancellationToken cancellationToken) =>
             store.GetAsync(key, consistency, cancellationToken);
 

@@ -8,7 +8,7 @@ namespace OrleansKv.Cli.Bulk;
 
 /// <summary>
 /// 'export': the keys of one application, or those outside all applications, with their values and in key order. The
-/// counters of the exported sequences follow. Each entry is read linearizably; the export as a whole is not a snapshot.
+/// keys are a snapshot of one instant by default. The counters of the exported sequences follow.
 /// </summary>
 internal sealed class Export(
     Terminal terminal, StoreClient client, ServerChoice servers, string file, ExportOptions options)
@@ -30,9 +30,9 @@ internal sealed class Export(
         await using var open = await OpenAsync(cancellation);
         if (open is null) CheckFile();
         if (options.Prefix is null && client.Access.Application is null) await RefuseApplicationsAsync(cancellation);
-        // If standard error is redirected into the export, the data is buffered, so that an error message never follows
-        // a partial export.
-        if (open is not null && terminal.Error != TextWriter.Null)
+        // A snapshot goes to a temporary file first, because it would expire while a slow reader blocks the output. So
+        // does any export that standard error is redirected into, so that no error message follows a partial export.
+        if (open is not null && !options.IsSnapshot && terminal.Error != TextWriter.Null)
         {
             await WriteAsync(open, cancellation);
         }
@@ -97,17 +97,19 @@ internal sealed class Export(
         await using var progress = new BulkProgress(terminal, "export", 0);
         if (!_isOutput)
             progress.Every(null, () => (Interlocked.Read(ref _entries), Interlocked.Read(ref _bytes)));
-        await WriteKeysAsync(stream, _prefix, cancellation);
-        // Without its counter (head), an imported sequence would issue the positions of deleted entries again.
+        await WriteKeysAsync(stream, _prefix, options.IsSnapshot, cancellation);
+        // Without its counter (head), an imported sequence would issue the positions of deleted entries again. A
+        // counter only grows, so it may be read after the snapshot.
         if (SequenceKeys.ProblemOf(_prefix) is null && SequenceKeys.HeadOf(_prefix) is var heads
-            && Key.TryCreate(heads, out _, out _)) await WriteKeysAsync(stream, heads, cancellation);
+            && Key.TryCreate(heads, out _, out _))
+            await WriteKeysAsync(stream, heads, isSnapshot: false, cancellation);
     }
 
-    private async Task WriteKeysAsync(Stream stream, string prefix, CancellationToken cancellation)
+    private async Task WriteKeysAsync(Stream stream, string prefix, bool isSnapshot, CancellationToken cancellation)
     {
         var isScreen = _isOutput ? terminal.OutputIsTerminal : Devices.Has(file) && ScreenWriter.IsScreen(file);
         var lines = new ArrayBufferWriter<byte>();
-        await foreach (var page in BackupPages.ListAsync(client, servers, prefix, cancellation))
+        await foreach (var page in BackupPages.ListAsync(client, servers, prefix, isSnapshot, cancellation))
         {
             var hasLocks = false;
             page.Visit(entry => hasLocks |= BulkWriter.IsLockHolder(entry));
@@ -128,4 +130,4 @@ internal sealed class Export(
 
 /// <param name="Prefix">Null if none was given; empty for all keys outside the applications.</param>
 /// <param name="Replaces">Whether an existing file is replaced.</param>
-internal sealed record ExportOptions(string? Prefix, bool Replaces, bool Json);
+internal sealed record ExportOptions(string? Prefix, bool Replaces, bool Json, bool IsSnapshot);

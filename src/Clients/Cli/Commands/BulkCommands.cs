@@ -70,8 +70,13 @@ internal static class BulkCommands
             HelpName = "prefix",
         };
         var force = new Option<bool>("--force") { Description = "Overwrite the file if it exists." };
+        var keyByKey = new Option<bool>("--key-by-key")
+        {
+            Description = "Read each key separately, instead of a snapshot. Needs no temporary file, but may export "
+                + "part of a transaction.",
+        };
         var options = new ClientOptions();
-        var command = new Command("export", "Export keys as JSON lines.") { file, prefix, force };
+        var command = new Command("export", "Export keys as JSON lines.") { file, prefix, force, keyByKey };
         options.AddTo(command);
         command.Options.Add(ClientOptions.NewApplication());
         command.SetAction(async (parsed, cancellation) =>
@@ -81,7 +86,7 @@ internal static class BulkCommands
             using var connection = options.Connect(parsed, beside);
             var wanted = new ExportOptions(
                 parsed.GetValue(prefix) is { Length: > 0 } keys ? Store.Prefix.Of(keys) : null,
-                parsed.GetValue(force), ClientOptions.IsJson(parsed));
+                parsed.GetValue(force), ClientOptions.IsJson(parsed), IsSnapshot: !parsed.GetValue(keyByKey));
             return await new Export(beside, connection.Client, connection.Servers, name, wanted).RunAsync(cancellation);
         });
         return command;

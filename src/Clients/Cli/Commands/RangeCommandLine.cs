@@ -86,11 +86,16 @@ internal sealed class RangeCommandLine(StoreWords words)
         };
         limit.RequireRange(1, int.MaxValue, "keys");
         var count = new Option<bool>("--count") { Description = "Show only the number of keys." };
+        var snapshot = new Option<bool>("--snapshot")
+        {
+            Description = "Read all keys at one instant, with whole transactions.",
+        };
         return words.Make(
-            new("keys", "List keys in order.") { prefix, limit, words.From, words.To, words.Reverse, count },
+            new("keys", "List keys in order.") { prefix, limit, words.From, words.To, words.Reverse, count, snapshot },
             (parsed, _) =>
             {
                 var (range, most) = (RangeOf(parsed, prefix), parsed.GetValue(limit));
+                if (parsed.GetValue(snapshot)) range = range with { Consistency = Consistency.Snapshot };
                 if (!parsed.GetValue(count)) return Task.FromResult<StoreCommand>(new StoreCommand.Keys(range, most));
                 if (range.Descending) throw CliException.Usage("Use --count or --reverse, not both.");
                 return most is null

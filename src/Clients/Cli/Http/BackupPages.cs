@@ -12,10 +12,11 @@ internal static class BackupPages
     /// </summary>
     /// <exception cref="CliException">A page could not be read.</exception>
     public static async IAsyncEnumerable<BackupRecords> ListAsync(
-        StoreClient client, ServerChoice servers, string prefix,
+        StoreClient client, ServerChoice servers, string prefix, bool isSnapshot,
         [EnumeratorCancellation] CancellationToken cancellation)
     {
-        var target = $"/_/backup?prefix={Uri.EscapeDataString(prefix)}&limit={Limits.PageKeys}";
+        var target = $"/_/backup?prefix={Uri.EscapeDataString(prefix)}&limit={Limits.PageKeys}"
+            + (isSnapshot ? "&consistency=snapshot" : "");
         var next = client.SendAndCheckAsync(servers, Request(target), cancellation);
         while (next is not null)
         {

@@ -135,7 +135,7 @@ internal sealed class StoreClient : IDisposable
             var reply = await SendAndCheckAsync(choice, KeyListing.Page(query, values), cancellation);
             using var page = JsonDocument.Parse(reply.Body, ValueJson.Deep);
             if (!KeyListing.Answers(query, page.RootElement)) throw CliException.Usage(KeyListing.NoRanges);
-            query = query with { After = KeyListing.CursorOf(page.RootElement) };
+            query = query with { After = KeyListing.CursorOf(query, page.RootElement) };
             yield return page.RootElement;
         }
         while (query.After is not null);
@@ -151,6 +151,7 @@ internal sealed class StoreClient : IDisposable
     /// <param name="type">The type of the problem, without the prefix that all have.</param>
     public static int ExitCodeOf(int status, string? type) => ResultTable.FromHttp(status, type)?.Status switch
     {
+        _ when type == "no-snapshot" => ExitCode.Unavailable, // the command may simply be run again
         412 => ExitCode.ConditionFailed,
         503 or 507 => ExitCode.Unavailable,
         500 or 504 => ExitCode.Unknown,

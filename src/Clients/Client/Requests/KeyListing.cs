@@ -22,7 +22,10 @@ internal static class KeyListing
         + (query.To is null ? "" : $"&to={Uri.EscapeDataString(query.To)}")
         + (query.Descending ? "&reverse=true" : "")
         + (values && query.Mode != ListMode.Count ? "&values=true" : "")
-        + (query.After is null ? "" : $"&cursor={Base64Url.EncodeToString(Encoding.UTF8.GetBytes(query.After))}"));
+        + (query.IsSnapshot ? "&consistency=snapshot" : "")
+        + (query.After is not { } after ? ""
+            : query.IsSnapshot ? $"&cursor={Uri.EscapeDataString(after)}"
+            : $"&cursor={Base64Url.EncodeToString(Encoding.UTF8.GetBytes(after))}"));
 
     /// <exception cref="NotSupportedException">The node has ignored a part of the query.</exception>
     public static EntryPage Read(ListQuery query, ReadOnlyMemory<byte> body)
@@ -30,7 +33,7 @@ internal static class KeyListing
         using var document = JsonDocument.Parse(body, ValueJson.Deep);
         var page = document.RootElement;
         if (!Answers(query, page)) throw new NotSupportedException(NoRanges);
-        return new([.. EntriesOf(page).Select(Entry)], CursorOf(page), CountOf(page));
+        return new([.. EntriesOf(page).Select(Entry)], CursorOf(query, page), CountOf(page));
     }
 
     public static JsonElement.ArrayEnumerator EntriesOf(JsonElement page) =>
@@ -50,7 +53,10 @@ internal static class KeyListing
     public static bool Answers(ListQuery query, JsonElement page) =>
         query.IsPlain || page.TryGetProperty("count"u8, out _);
 
-    public static string? CursorOf(JsonElement page) => ValueJson.Text(page, "cursor") is { } cursor
-        ? Encoding.UTF8.GetString(Base64Url.DecodeFromChars(cursor))
-        : null;
+    /// <summary>The <see cref="ListQuery.After"/> of the next page: a key, or the cursor of a snapshot.</summary>
+    public static string? CursorOf(ListQuery query, JsonElement page)
+    {
+        var cursor = ValueJson.Text(page, "cursor");
+        return cursor is null || query.IsSnapshot ? cursor : Encoding.UTF8.GetString(Base64Url.DecodeFromChars(cursor));
+    }
 }

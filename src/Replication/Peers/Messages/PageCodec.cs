@@ -1,3 +1,4 @@
+using OrleansKv.Backups;
 using OrleansKv.Consensus.Binary;
 using OrleansKv.Consensus.Codec;
 
@@ -99,6 +100,24 @@ internal static class PageCodec
         ListingCodec.WriteBound(to, reply.End);
         to.Number(reply.HighestRevision);
         to.Flag(reply.IsBusy);
+        if (reply.Records is not { } records) return;
+        to.Number(records.Pieces.Count());
+        foreach (var piece in records.Pieces) to.Bytes(piece.Span);
+    }
+
+    public static BackupRecords ReadRecords(ref ByteReader from)
+    {
+        var records = new BackupRecords();
+        try
+        {
+            for (var left = ListingCodec.PageLength(from.Number()); left > 0; left--)
+                records.AddEncoded(from.Bytes(Limits.FrameBytes).ToArray());
+        }
+        catch (FormatException e)
+        {
+            throw new CodecException($"The records of a block are damaged: {e.Message}.");
+        }
+        return records;
     }
 
     public static PeerReply.Block ReadBlock(ref ByteReader from) =>
@@ -114,6 +133,21 @@ internal static class PageCodec
     }
 
     public static PeerRequest.Cut ReadCut(ref ByteReader from) => new(from.Number(), new(from.UInt32()));
+
+    public static void Write(ByteWriter to, PeerRequest.AlignedCut request)
+    {
+        to.Number(request.LastChange);
+        to.Number(request.Ids.Count);
+        foreach (var id in request.Ids) to.Number(id);
+    }
+
+    public static PeerRequest.AlignedCut ReadAlignedCut(ref ByteReader from)
+    {
+        var lastChange = from.Number();
+        var ids = new long[ListingCodec.PageLength(from.Number())];
+        for (var i = 0; i < ids.Length; i++) ids[i] = from.Number();
+        return new(lastChange, ids);
+    }
 
     public static PeerReply.Snapshot ReadSnapshot(ref ByteReader from) =>
         new(from.Reason() is { Length: > 0 } problem ? problem : null);

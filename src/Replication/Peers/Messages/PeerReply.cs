@@ -107,10 +107,7 @@ internal abstract record PeerReply
         /// <inheritdoc cref="Page.IsBusy"/>
         public bool IsBusy { get; init; }
 
-        /// <summary>
-        /// The rows as backup records; null if they were not requested, or must be merged one by one. Never sent to a
-        /// peer.
-        /// </summary>
+        /// <summary>The rows as backup records; null if not requested, or if they must be merged one by one.</summary>
         public BackupRecords? Records { get; init; }
     }
 
@@ -119,6 +116,14 @@ internal abstract record PeerReply
     /// </summary>
     /// <param name="Problem">Why the request failed; null if it succeeded.</param>
     internal sealed record Snapshot(string? Problem) : PeerReply;
+
+    /// <summary>The clear epoch and the last change of a replica, after it has examined its peers.</summary>
+    internal sealed record Aligned(long Epoch, long LastChange) : PeerReply;
+
+    /// <summary>The snapshots of a listing.</summary>
+    /// <param name="Id">The id under which they are kept; 0 if the caller has too many listings in progress.</param>
+    /// <param name="Holders">The replicas that keep them. Each can serve the whole listing.</param>
+    internal sealed record Joined(long Id, NodeSet Holders) : PeerReply;
 
     /// <param name="Key">The key that a queue worker should try to take; null if none was found.</param>
     public sealed record Next(Key? Key) : PeerReply;

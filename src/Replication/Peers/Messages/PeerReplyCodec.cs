@@ -112,12 +112,22 @@ internal static class PeerReplyCodec
                 m.Of?.Write(to);
                 break;
             case PeerReply.Block m:
-                to.Byte((byte)Kind.Block);
+                to.Byte((byte)(m.Records is null ? Kind.Block : Kind.BlockRecords));
                 PageCodec.Write(to, m);
                 break;
             case PeerReply.Snapshot m:
                 to.Byte((byte)Kind.Cut);
                 to.Reason(m.Problem ?? "");
+                break;
+            case PeerReply.Aligned m:
+                to.Byte((byte)Kind.Align);
+                to.Number(m.Epoch);
+                to.Number(m.LastChange);
+                break;
+            case PeerReply.Joined m:
+                to.Byte((byte)Kind.JoinCut);
+                to.Number(m.Id);
+                to.UInt32(m.Holders.Bits);
                 break;
             case PeerReply.Entries m:
                 to.Byte((byte)Kind.Entries);
@@ -164,6 +174,9 @@ internal static class PeerReplyCodec
             Kind.Count => PageCodec.ReadCount(ref from),
             Kind.Census => new PeerReply.Census(from.Number(), from.Flag() ? KeyCensus.Read(ref from) : null),
             Kind.Block => PageCodec.ReadBlock(ref from),
+            Kind.BlockRecords => PageCodec.ReadBlock(ref from) with { Records = PageCodec.ReadRecords(ref from) },
+            Kind.Align => new PeerReply.Aligned(from.Number(), from.Number()),
+            Kind.JoinCut => new PeerReply.Joined(from.Number(), new(from.UInt32())),
             Kind.Cut => PageCodec.ReadSnapshot(ref from),
             Kind.Entries => HandoverCodec.ReadEntries(ref from),
             Kind.Highest => new PeerReply.Highest(HandoverCodec.ReadFloor(ref from)),

@@ -106,7 +106,7 @@ internal abstract record PeerRequest
     /// <param name="Limit">The maximum number of rows with an entry that the digest covers.</param>
     internal sealed record Block(KeySelection Keys, int Limit, long Snapshot) : PeerRequest(Counts.Anywhere)
     {
-        /// <summary>Whether to also return the rows as backup records. Only the local replica supports that.</summary>
+        /// <summary>Whether to also return the rows as backup records.</summary>
         public bool WithRecords { get; init; }
     }
 
@@ -120,6 +120,27 @@ internal abstract record PeerRequest
 
     /// <summary>Tells a replica that a backup's snapshot is no longer needed.</summary>
     internal sealed record Release(long Id) : PeerRequest(Counts.Anywhere);
+
+    /// <summary>Asks a node for the snapshots of a listing, which it shares among the waiting ones (R203).</summary>
+    /// <param name="Caller">The bits of the listing's id that identify its caller.</param>
+    internal sealed record JoinCut(long Caller) : PeerRequest(Counts.Anywhere);
+
+    /// <summary>
+    /// Asks a replica to examine everything that some peers hold, and then to report its last change (rule R200).
+    /// </summary>
+    /// <param name="Holds">Whether to hold back the requests of proposers first (rule R202).</param>
+    internal sealed record Align(NodeSet Peers, bool Holds) : PeerRequest(Counts.InConfiguration);
+
+    /// <summary>
+    /// Asks an aligned replica to take a snapshot for listings (rule R201), and to stop holding back requests.
+    /// </summary>
+    /// <param name="LastChange">The last change that the snapshot must have.</param>
+    /// <param name="Ids">The ids under which to keep the snapshot; empty if none is wanted.</param>
+    internal sealed record AlignedCut(long LastChange, IReadOnlyList<long> Ids) : PeerRequest(Counts.Anywhere);
+
+    /// <summary>Tells a replica that a page of a snapshot listing was read, so that it keeps the snapshot.</summary>
+    /// <param name="IsFinished">Whether it was the last page.</param>
+    internal sealed record Renew(long Id, bool IsFinished) : PeerRequest(Counts.Anywhere);
 
     /// <summary>Asks for a key that no other worker of a queue is taking.</summary>
     public sealed record Next(KeySelection Keys) : PeerRequest(Counts.Anywhere);

@@ -117,7 +117,7 @@ internal static class PeerRequestCodec
                 ListingCodec.Write(to, m.Keys);
                 break;
             case PeerRequest.Block m:
-                to.Byte((byte)Kind.Block);
+                to.Byte((byte)(m.WithRecords ? Kind.BlockRecords : Kind.Block));
                 PageCodec.Write(to, m);
                 break;
             case PeerRequest.Cut m:
@@ -127,6 +127,24 @@ internal static class PeerRequestCodec
             case PeerRequest.Release m:
                 to.Byte((byte)Kind.Release);
                 to.Number(m.Id);
+                break;
+            case PeerRequest.JoinCut m:
+                to.Byte((byte)Kind.JoinCut);
+                to.Number(m.Caller);
+                break;
+            case PeerRequest.Align m:
+                to.Byte((byte)Kind.Align);
+                to.UInt32(m.Peers.Bits);
+                to.Flag(m.Holds);
+                break;
+            case PeerRequest.AlignedCut m:
+                to.Byte((byte)Kind.AlignedCut);
+                PageCodec.Write(to, m);
+                break;
+            case PeerRequest.Renew m:
+                to.Byte((byte)Kind.Renew);
+                to.Number(m.Id);
+                to.Flag(m.IsFinished);
                 break;
             case PeerRequest.Entries m:
                 to.Byte((byte)Kind.Entries);
@@ -193,6 +211,11 @@ internal static class PeerRequestCodec
         Kind.Count => PageCodec.ReadCountRequest(ref from),
         Kind.Census => new PeerRequest.Census(ListingCodec.ReadSelection(ref from)),
         Kind.Block => PageCodec.ReadBlockRequest(ref from),
+        Kind.BlockRecords => PageCodec.ReadBlockRequest(ref from) with { WithRecords = true },
+        Kind.JoinCut => new PeerRequest.JoinCut(from.Number()),
+        Kind.Align => new PeerRequest.Align(new(from.UInt32()), from.Flag()),
+        Kind.AlignedCut => PageCodec.ReadAlignedCut(ref from),
+        Kind.Renew => new PeerRequest.Renew(from.Number(), from.Flag()),
         Kind.Release => new PeerRequest.Release(from.Number()),
         Kind.Entries => new PeerRequest.Entries(ListingCodec.ReadKeys(ref from)),
         Kind.Highest => new PeerRequest.Highest(),

@@ -49,6 +49,10 @@ internal sealed class TransactionHistory(ShellWorld world)
         world.Note(null, $"a client is answered: {request}");
     }
 
+    /// <summary>Adds a read that has ended, in the order of the invocations.</summary>
+    public void Add(Transcribed read) =>
+        _requests.Insert(_requests.FindLastIndex(request => request.Invoked < read.Invoked) + 1, read);
+
     /// <summary>It was definitely not applied, and shows nothing.</summary>
     public void Drop(Transcribed request) => _requests.Remove(request);
 
