@@ -44,6 +44,14 @@ internal sealed class ClaimDispatcher(StoreEngine engine) : IDisposable
         lock (_lines) _lines.GetValueOrDefault((caller.Application, queue))?.Wake();
     }
 
+    /// <summary>Lets all waiting claims look again, as after a jump of the clock, which their timers miss.</summary>
+    public void WakeAll()
+    {
+        lock (_lines)
+            foreach (var line in _lines.Values)
+                line.Wake();
+    }
+
     /// <summary>Fails the waiting claims, which ends their lines and watches.</summary>
     public void Dispose()
     {

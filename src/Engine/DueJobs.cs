@@ -14,7 +14,7 @@ internal sealed class DueJobs(StoreEngine engine, Caller caller, string queue)
     /// </summary>
     private static readonly TimeSpan TimedPause = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>How long after losing a job to another node the search leaves that node its share of the jobs.</summary>
+    /// <summary>How long the search asks for jobs as a take does, after another node has got one first.</summary>
     private static readonly TimeSpan ContentionMemory = TimeSpan.FromSeconds(1);
 
     private static readonly JobFolder[] TimedFolders = [JobFolder.Claimed, JobFolder.Delayed];

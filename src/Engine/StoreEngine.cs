@@ -210,7 +210,7 @@ internal sealed class StoreEngine(
         ValueTask<ListResult> PageAsync(ListQuery asked) => ListUncheckedAsync(caller, asked, cancellation);
     }
 
-    /// <summary>Lists one page of the caller's key space, without checks, admission or the order of sequences.</summary>
+    /// <summary>Lists one page of the caller's keys, without checks, admission or the order of sequences.</summary>
     internal async ValueTask<ListResult> ListUncheckedAsync(
         Caller caller, ListQuery query, CancellationToken cancellation)
     {

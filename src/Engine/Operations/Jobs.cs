@@ -27,11 +27,14 @@ internal static class Jobs
         // The response must not fail for lack of memory, or the job would lose an attempt.
         if (caller.Reservation?.IsScarce == true) return new Refusal.Overloaded();
 
-        // Only the transaction of a claim finds an earlier attempt for certain, but an empty queue needs none.
-        var ended = await FindEarlierAsync(engine, caller, request);
-        if (ended.Value == ClaimOutcome.NothingDue)
-            ended = await engine.Claims.ClaimAsync(caller, request, cancellation);
-        if (ended.Value?.Earlier is { } earlier) ended = await ReadClaimedAsync(engine, caller, earlier);
+        // A claim's transaction finds an earlier attempt. Where there is no job to claim, there is no transaction, so a
+        // retry looks for itself: before it waits, and again before it reports that it got nothing.
+        var earlier = request.Wait > TimeSpan.Zero ? await FindEarlierAsync(engine, caller, request) : null;
+        Result<ClaimOutcome> ended = ClaimOutcome.NothingDue;
+        if (earlier is null) ended = await engine.Claims.ClaimAsync(caller, request, cancellation);
+        if (ended.Value?.Job is null)
+            earlier ??= ended.Value?.Earlier ?? await FindEarlierAsync(engine, caller, request);
+        if (earlier is not null) ended = await ReadClaimedAsync(engine, caller, earlier);
         if (ended.Value?.Job is { } job) caller.Reservation?.Take(bytesOf(job.Value));
         return ended;
     }
@@ -53,8 +56,9 @@ internal static class Jobs
             text is null ? null : new($"{IdempotencyKeys.ToOperationId(key, $"{change.Action} {text}")}");
         if (change.Action is JobAction.Ack or JobAction.DeleteDead)
         {
-            // One write suffices unless the lease was extended, and works on a full disk too.
-            var delete = Change.Delete(default);
+            // One write suffices unless the lease was extended, and works on a full disk too. The key never changes
+            // again, so its owner needs no grain for it.
+            var delete = Change.Delete(default) with { Options = ChangeOptions.Bulk };
             var deleted =
                 await engine.ChangeAsync(caller, key, idempotency?.Identify(key, delete) ?? delete, cancellation);
             if (change.Action == JobAction.DeleteDead && deleted.Value is Outcome.Committed)
@@ -77,15 +81,15 @@ internal static class Jobs
             ? JobKey.Parse((job with { Time = new(end) }).Key.Text)
             : null;
 
-    private static async ValueTask<Result<ClaimOutcome>> FindEarlierAsync(
-        StoreEngine engine, Caller caller, ClaimRequest request)
+    /// <returns>
+    /// The key to which an earlier attempt has moved a job. Null if none has, or if the read fails: such a job is
+    /// delivered again after its lease.
+    /// </returns>
+    private static async ValueTask<JobKey?> FindEarlierAsync(StoreEngine engine, Caller caller, ClaimRequest request)
     {
-        if (!request.MayBeRetry || ClaimTransaction.ReceiptKeyOf(request) is not { } key)
-            return ClaimOutcome.NothingDue;
+        if (!request.MayBeRetry || ClaimTransaction.ReceiptKeyOf(request) is not { } key) return null;
         var read = await engine.ReadTogetherAsync(caller.Unrestricted(), [key], CancellationToken.None);
-        return read.Refusal is { } refusal
-            ? refusal
-            : new ClaimOutcome { Earlier = ClaimTransaction.EarlierIn(read.Value[0]) };
+        return read.Value is [var state] ? ClaimTransaction.EarlierIn(state) : null;
     }
 
     /// <summary>Answers a retry with the job of its first attempt, or with none if that has moved on.</summary>

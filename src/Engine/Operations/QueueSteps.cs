@@ -88,7 +88,7 @@ internal sealed class QueueSteps(
     /// <summary>Wakes the workers that wait at this node for the pushed jobs.</summary>
     public void WakeWorkers()
     {
-        foreach (var prefix in _pushed.Keys) engine.Claims.Wake(caller, prefix.Text);
+        foreach (var prefix in _heads.Keys) engine.Claims.Wake(caller, prefix.Text);
     }
 
     private IEnumerable<Key> Further(IReadOnlyList<KeyOperation> branch, IReadOnlyList<KeyState> found)

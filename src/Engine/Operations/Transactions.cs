@@ -108,9 +108,9 @@ internal static class Transactions
             {
                 // The client's own keys have been checked, and the engine has chosen the others.
                 var ended = await engine.TransactAsync(caller.WithoutNodeLimits(), plan, cancellation);
-                if (ended.Value is not Outcome.Committed { Value: null }) return ended;
                 _queues.WakeWorkers();
-                if (_queues.Behind is not { } head) return ended;
+                if (ended.Value is not Outcome.Committed { Value: null } || _queues.Behind is not { } head)
+                    return ended;
                 if (tries == SequenceHead.MaxTries * _queues.Sequences) return head.Overtaken;
                 if (await head.CatchUpAsync() is { } failure) return failure;
             }

@@ -47,6 +47,18 @@ public sealed class SharedFixtureTests(SharedFixtureTests.Fixture fixture, SiloC
 
     [Theory]
     [InlineData(true), InlineData(false)]
+    public async Task A_waiting_worker_gets_a_job_whose_delay_a_jump_has_ended(bool isOverHttp)
+    {
+        var (store, queue) = (ClientOf(isOverHttp), $"{_key}/");
+        var key = await store.PushAsync(queue, Value.FromText("job"), new() { Delay = Hour });
+        var waiting = store.ClaimAsync(queue, new() { Wait = QueueLimits.MaxWait });
+        Assert.Null(await store.ClaimAsync(queue, new() { Wait = TimeSpan.FromMilliseconds(100) }));
+        await _cluster.AdvanceTimeAsync(Hour);
+        Assert.Equal(key, (await waiting.Soon())!.Key);
+    }
+
+    [Theory]
+    [InlineData(true), InlineData(false)]
     public async Task A_revert_goes_by_the_time_of_the_store(bool isOverHttp)
     {
         using var http = new HttpClient { BaseAddress = _cluster.A.Url };

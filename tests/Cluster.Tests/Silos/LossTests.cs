@@ -233,6 +233,40 @@ public sealed class LossTests(SiloCluster cluster, ITestOutputHelper output)
         Assert.Equal(6, await client.IncrementAsync(key));
     }
 
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public async Task Calls_on_a_queue_whose_answers_are_lost_are_applied_once(bool isOverHttp)
+    {
+        var (store, queue, value) = (Cluster.Store, $"{Cluster.NewKey()}/", Value.FromText("job"));
+        var client = isOverHttp ? store.ClientOverHttp : store.Client;
+        await LosingAsync(() => client.PushAsync(queue, value));
+        await LosingAsync(() => client.TransactAsync(new Transaction().Then(new BatchOperation.Push(queue, value))));
+
+        var first = (await LosingAsync(() => client.ClaimAsync(queue)))!;
+        Assert.True(await LosingAsync(() => client.ExtendAsync(first.Receipt, TimeSpan.FromHours(1))));
+        Assert.True(await LosingAsync(() => client.AckAsync(first.Receipt)));
+
+        // The retry of this claim finds the queue empty.
+        var second = (await LosingAsync(() => client.ClaimAsync(queue, new() { MaxAttempts = 1 })))!;
+        Assert.True(await LosingAsync(() => client.NackAsync(second.Receipt)));
+        var letter = await client.ListDeadLettersAsync(queue).SingleAsync();
+        Assert.True(await LosingAsync(() => client.RetryDeadLetterAsync(queue, letter.Id)));
+
+        var third = (await LosingAsync(() => client.ClaimAsync(queue, new() { Wait = Poll.Patience })))!;
+        await LosingAsync(() => client.TransactAsync(new Transaction().Then(new BatchOperation.Ack(third.Receipt))));
+        Assert.Equal([1, 2, 2], new[] { first, second, third }.Select(job => SequenceKeys.PositionOf(queue, job.Key)));
+        Assert.Empty(await client.ListAsync(queue).ToListAsync());
+
+        async Task<T> LosingAsync<T>(Func<Task<T>> call)
+        {
+            var before = store.LostAnswers;
+            store.LoseAnswers(queue);
+            var result = await call();
+            Assert.Equal(before + 1, store.LostAnswers);
+            return result;
+        }
+    }
+
     [Fact, Tier(2)]
     public async Task A_client_returns_to_gateways_that_have_refused_it_when_its_own_loses_the_majority()
     {

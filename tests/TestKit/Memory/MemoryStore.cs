@@ -122,7 +122,17 @@ internal sealed class MemoryStore(TimeProvider clock) : IKeyValueStore, ISnapsho
         }
     }
 
+    /// <summary>Reports each page that <see cref="ListAsync"/> returns.</summary>
+    public event Action<ListResult>? Listed;
+
     public ValueTask<ListResult> ListAsync(ListQuery query, CancellationToken cancellationToken)
+    {
+        var page = List(query);
+        Listed?.Invoke(page);
+        return new(page);
+    }
+
+    private ListResult List(ListQuery query)
     {
         lock (_lock)
         {
@@ -133,10 +143,10 @@ internal sealed class MemoryStore(TimeProvider clock) : IKeyValueStore, ISnapsho
                 .Select(key => (key, Entry: Read(key, Consistency.Linearizable)))
                 .Where(pair => pair.Entry is not null)
                 .Select(pair => new ListedKey(pair.key, pair.Entry!));
-            if (query.Mode == ListMode.Count) return new(new ListResult([], null) { Count = all.Count() });
+            if (query.Mode == ListMode.Count) return new([], null) { Count = all.Count() };
             var keys = all.Take(query.Limit + 1).ToList();
-            if (keys.Count <= query.Limit) return new(new ListResult(keys, null));
-            return new(new ListResult(keys[..query.Limit], keys[query.Limit - 1].Key.Text));
+            if (keys.Count <= query.Limit) return new(keys, null);
+            return new(keys[..query.Limit], keys[query.Limit - 1].Key.Text);
         }
     }
 

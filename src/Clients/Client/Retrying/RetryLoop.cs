@@ -299,7 +299,8 @@ internal sealed class RetryLoop<TTarget>(RetryPolicy policy, TimeProvider time, 
         return null;
     }
 
-    private readonly record struct WindowKey(TTarget Target, bool IsUrgent, bool IsChange, bool IsForOneKey, bool Waits);
+    private readonly record struct WindowKey(
+        TTarget Target, bool IsUrgent, bool IsChange, bool IsForOneKey, bool Waits);
 }
 
 /// <summary>

@@ -45,6 +45,8 @@ internal sealed class ClusterClock
     /// <summary>Serves a write so that it never overlaps a jump of the clock.</summary>
     public async Task<ServedWrite> ServeAsync(IncomingWrite write, Func<Task<ServedWrite>> serve)
     {
+        // A claim may be waiting for the very jump, which therefore cannot wait for it.
+        if (write.IsClaim) return await serve();
         await EnterAsync();
         try
         {

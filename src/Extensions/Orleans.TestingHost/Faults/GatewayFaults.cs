@@ -41,6 +41,10 @@ internal sealed class GatewayFaults(WriteFaults faults) : IIncomingGrainCallFilt
         (KeyChange change, _) => WriteOf($"{call.TargetId.Key}", change),
         (TransactionCall given, _) =>
             new(KeysOf(given.Then.Concat(given.Else)), given.IdempotencyKey, IsRetry: given.Age > TimeSpan.Zero),
+        (ClaimCall claim, _) => new([claim.Queue], claim.IdempotencyKey, claim.MayBeRetry) { IsClaim = true },
+
+        // Each call has its own idempotency key, so an attempt with a known one is a retry.
+        (JobAction, string key) => new([JobKey.QueueOf(key) ?? key], (string?)Argument(call, 3), IsRetry: true),
         _ => null,
     };
 
@@ -53,7 +57,7 @@ internal sealed class GatewayFaults(WriteFaults faults) : IIncomingGrainCallFilt
         await call.Invoke();
         var changed = (call.Response is { Exception: null } answer ? answer.Result : null) switch
         {
-            KeyWrite { Kind: WriteKind.Committed } => write.Keys,
+            KeyWrite { Kind: WriteKind.Committed } or JobsReply { Jobs: [_] } => write.Keys,
             TransactionReply { Outcome.Kind: WriteKind.Committed } reply =>
                 KeysOf(reply.Succeeded ? transaction!.Then : transaction!.Else),
             _ => [],
@@ -65,5 +69,8 @@ internal sealed class GatewayFaults(WriteFaults faults) : IIncomingGrainCallFilt
         index < call.Request.GetArgumentCount() ? call.Request.GetArgument(index) : null;
 
     private static string[] KeysOf(IEnumerable<TransactionStep> steps) =>
-        [.. steps.Where(step => step.Change is not null).Select(step => step.Key)];
+    [
+        .. steps.Where(step => step.Change is not null)
+            .Select(step => step.Queue == QueueStep.Ack ? JobKey.QueueOf(step.Key) ?? step.Key : step.Key),
+    ];
 }

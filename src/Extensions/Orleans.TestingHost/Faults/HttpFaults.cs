@@ -40,6 +40,7 @@ internal sealed class HttpFaults(WriteFaults faults) : IStartupFilter
         {
             await BufferAnswerAsync(context, next, answer);
             var isSuccess = context.Response.StatusCode < 300 && !context.RequestAborted.IsCancellationRequested;
+            if (request.Write.IsClaim && answer.Length == 0) return new([], []);
             return isSuccess ? new(request.ChangedBy(answer.ToArray()), request.Write.Keys) : new([], []);
         }
     }

@@ -24,12 +24,13 @@ internal sealed record HttpWrite(IncomingWrite Write, HttpWrite.Step[] Steps)
         var key = path switch
         {
             "_/key" => $"{request.Query["name"]}",
-            "_/push" => $"{request.Query["prefix"]}",
+            "_/push" or "_/claim" or "_/dead" or "_/dead/retry" => $"{request.Query["prefix"]}",
+            "_/ack" or "_/nack" or "_/extend" => QueueOf(request.Query["receipt"]),
             _ => Uri.UnescapeDataString(path),
         };
         var body = ClusterClock.IsLock(key) ? await ReadBodyAsync(request) : [];
         // Include the key in the id, since the store also scopes an idempotency key to one key.
-        return new(new([key], id is null ? null : $"{key}\0{id}", isRetry, body), []);
+        return new(new([key], id is null ? null : $"{key}\0{id}", isRetry, body) { IsClaim = path == "_/claim" }, []);
     }
 
     /// <param name="answer">The body of a successful answer.</param>
@@ -48,6 +49,8 @@ internal sealed record HttpWrite(IncomingWrite Write, HttpWrite.Step[] Steps)
                select step.Key,
         ];
     }
+
+    private static string QueueOf(string? receipt) => JobKey.FromReceipt(receipt ?? "")?.Queue ?? "";
 
     private static async Task<byte[]> ReadBodyAsync(HttpRequest request)
     {
@@ -71,7 +74,8 @@ internal sealed record HttpWrite(IncomingWrite Write, HttpWrite.Step[] Steps)
                    where list.Value.ValueKind == JsonValueKind.Array
                    from operation in list.Value.EnumerateArray().Index()
                    where ValueJson.Text(operation.Item, "op") is not (null or "get")
-                   let key = ValueJson.Text(operation.Item, "key") ?? ""
+                   let key = ValueJson.Text(operation.Item, "key") ?? ValueJson.Text(operation.Item, "prefix")
+                       ?? QueueOf(ValueJson.Text(operation.Item, "receipt"))
                    select new Step(list.Name, operation.Index, key, ValueJson.Text(operation.Item, "idempotencyKey")),
             ];
         }

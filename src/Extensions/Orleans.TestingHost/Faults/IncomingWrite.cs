@@ -1,13 +1,19 @@
 namespace OrleansKv.TestingHost.Faults;
 
 /// <summary>One attempt of a client's write, batch or transaction, as it arrives at a node.</summary>
-/// <param name="Keys">The keys that it asks to change, without the name of their application.</param>
+/// <param name="Keys">
+/// The keys that it asks to change, without the name of their application. A job stands for its queue's prefix.
+/// </param>
 /// <param name="Id">The same in all attempts of a call; null if the client gave none.</param>
 /// <param name="IsRetry">
 /// Whether the client repeats it after a lost answer. A new call with the same idempotency key is no retry.
 /// </param>
 /// <param name="Body">Contains the new value, at least if the key is that of a lock.</param>
-internal sealed record IncomingWrite(string[] Keys, string? Id, bool IsRetry, ReadOnlyMemory<byte> Body = default);
+internal sealed record IncomingWrite(string[] Keys, string? Id, bool IsRetry, ReadOnlyMemory<byte> Body = default)
+{
+    /// <summary>Whether it claims a job. It may then wait for minutes, and changes nothing if it gets no job.</summary>
+    public bool IsClaim { get; init; }
+}
 
 /// <summary>What a node has done with a write.</summary>
 /// <param name="Changed">The keys whose changes were committed.</param>

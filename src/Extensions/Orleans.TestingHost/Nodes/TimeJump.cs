@@ -25,6 +25,7 @@ internal static class TimeJump
             foreach (var node in serving)
                 await Waits.UntilAsync(() => HasReached(node, target) ? null : $"{node.Id} to measure the clocks");
             foreach (var node in serving) await ExpireAsync(node);
+            foreach (var node in serving) node.Engine.Claims.WakeAll();
         }
         finally
         {
