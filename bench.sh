@@ -28,6 +28,8 @@ usage() {
                                        and a contended lock, compared with etcd; needs ulimit -Hn 20000
   resp                                 the Redis port compared with HTTP, etcd and Redis, also with pipelines
   txn                                  transactions and a watch, compared with etcd; slow syncs need cc and strace
+  queue [--via orleans,http]           16 workers that push, claim and acknowledge jobs, compared with PostgreSQL,
+                                       and with --many-keys delayed jobs
   dotnet                               the .NET client: puts at the key's owner; transfers, also while a node fails
   soak                                 memory under load: one reading per round, --rounds 120 --seconds 60
   grain-state [--grains N]             writes of grain state: embedded, Redis and PostgreSQL
@@ -119,6 +121,7 @@ has() { [[ " ${arguments[*]:-} " == *" $1 "* ]]; }
 
 defaults=store,etcd,etcd-grpc,redis,redis-wait,nats,ceiling
 if has failover; then defaults=store,textbook; fi
+if has queue; then defaults=store; fi
 if has service; then defaults=store,etcd-grpc,textbook; fi
 if has service && has --baseline; then defaults=store; fi
 for system in $(tr , ' ' <<<"${systems:-$defaults}"); do
@@ -139,7 +142,7 @@ if [[ $chosen == *textbook* ]]; then build bench/Textbook publish; fi
 
 # The generator shares the processors with the servers: one thread for its sockets, without switches to others.
 # A service would not be set up like that, so its parts keep the runtime's defaults.
-if ! has service && ! has failover && ! has fleet && ! has overload; then
+if ! has service && ! has failover && ! has fleet && ! has overload && ! has queue; then
   export DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS=1 DOTNET_SYSTEM_NET_SOCKETS_THREAD_COUNT=1
 fi
 exec dotnet "$root/bench/Runner/bin/Release/net11.0/OrleansKv.Runner.dll" "$root" "$home" \

@@ -55,6 +55,9 @@ internal sealed record Options
     /// <summary>Measures callers that do not wait, beside etcd's gRPC. Runs only when it is named.</summary>
     public const string Overload = "overload";
 
+    /// <summary>Measures a reliable queue beside one in PostgreSQL. Runs only when it is named.</summary>
+    public const string Queue = "queue";
+
     private static readonly string[] WithSlowLinks =
         ["put", "get", "one-key", "inserts", "ycsb", Txn, Service, "store", "baseline", "etcd", "etcd-grpc"];
 
@@ -84,7 +87,7 @@ internal sealed record Options
     /// <summary>The kinds of calls that "service" measures.</summary>
     public IReadOnlyList<string> Loads { get; init; } = ServiceLoad.Kinds;
 
-    /// <summary>The clients through which "service" calls this store.</summary>
+    /// <summary>The clients through which "service" and "queue" call this store.</summary>
     public IReadOnlyList<string> Via { get; init; } = [Contender.Orleans, Contender.Http];
 
     /// <summary>The size of the values that "service" writes.</summary>
@@ -127,11 +130,12 @@ internal sealed record Options
         var rest = new Queue<string>(arguments);
         if (rest.Contains(Failover)) options = options with { Rounds = 3 };
         if (rest.Contains(Service)) options = options with { Rounds = 13, Seconds = 1, WarmSeconds = 60 };
+        if (rest.Contains(Queue)) options = options with { Seconds = 2, WarmSeconds = 30 };
         if (rest.Contains("--quick")) options = options.Quick();
         while (rest.TryDequeue(out var word))
         {
             if (word is Soak or Lists or Fleet or Resp or Cold or Slow or Bulk or Size or Txn or DotNet or Service
-                or Failover or Overload || AllParts.Contains(word))
+                or Failover or Overload or Queue || AllParts.Contains(word))
                 parts.Add(word);
             else options = options.With(word, rest);
         }

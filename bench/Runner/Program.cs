@@ -24,6 +24,7 @@ try
     if (options.Has(Options.Fleet)) await FleetPart.RunAsync(options);
     if (options.Has(Options.Resp)) await RespPart.RunAsync(options);
     if (options.Has(Options.Txn)) await TransactionsPart.RunAsync(options);
+    if (options.Has(Options.Queue)) await QueuePart.RunAsync(options);
     if (options.Has(Options.DotNet)) await ClientPart.RunAsync(options);
     if (options.Has(Options.Cold)) await ColdPart.RunAsync(options);
     if (options.Has(Options.Slow)) await SlowPart.RunAsync(options);
