@@ -1,20 +1,16 @@
 using System.Collections.Concurrent;
 using OrleansKv.Client;
-using OrleansKv.Faults.Together;
 using OrleansKv.TestKit.Histories;
 
 namespace OrleansKv.Faults.Coordination;
 
 /// <summary>Producers and unreliable workers of one reliable queue, and the history of their calls.</summary>
-internal sealed class JobLoad(int jobs)
+internal sealed class JobLoad
 {
     private const string Queue = "jobs/";
 
     /// <summary>Every job with a multiple of this number always fails.</summary>
     private const int PoisonEvery = 50;
-
-    /// <summary>How far the producers may be ahead, so that pushes meet the faults too.</summary>
-    private const int MaxBacklog = 50;
 
     private static readonly ClaimOptions Claiming =
         new() { Lease = TimeSpan.FromSeconds(1), Wait = TimeSpan.FromSeconds(1) };
@@ -36,14 +32,11 @@ internal sealed class JobLoad(int jobs)
 
     public int Stale => Volatile.Read(ref _stale);
 
-    public bool IsPushed => _pushes.Count == jobs;
-
-    /// <summary>Pushes jobs until all are pushed: some with a delay, and some in a transaction.</summary>
-    public async Task ProduceAsync(IKeyValueClient client)
-    {
-        while (Interlocked.Increment(ref _numbered) is var job && job <= jobs)
+    /// <summary>Pushes more jobs: some with a delay, and some in a transaction.</summary>
+    public Task PushAsync(IKeyValueClient client, int jobs) =>
+        Parallel.ForAsync(0, jobs, new ParallelOptions { MaxDegreeOfParallelism = 8 }, async (_, _) =>
         {
-            while (job - _claims.Count > MaxBacklog) await Callers.HoldAsync(0.02);
+            var job = Interlocked.Increment(ref _numbered);
             var value = Value.FromJson(job);
             var options = new WriteOptions { Delay = TimeSpan.FromMilliseconds(job % 7 == 0 ? 200 : 0) };
             var result = job % 10 == 1
@@ -52,8 +45,7 @@ internal sealed class JobLoad(int jobs)
                     .Outcome
                 : await client.TryPushAsync(Queue, value, options);
             _pushes.Enqueue(new(job, OutcomeOf(result)));
-        }
-    }
+        });
 
     /// <summary>Works until it is killed, which may be in the middle of any call.</summary>
     public async Task WorkAsync(IKeyValueClient client, Random random, CancellationToken killed)

@@ -13,29 +13,28 @@ public sealed class ReliableQueueTests(ITestOutputHelper output)
     [Fact]
     public async Task Every_job_is_acknowledged_or_dead_and_no_receipt_is_accepted_after_a_later_claim()
     {
-        var jobs = Effort.Of(300, inLongRuns: 100_000);
+        var (kills, jobsPerKill) = (Effort.Of(3, inLongRuns: 50), Effort.Of(100, inLongRuns: 2000));
         await using var cluster = new LocalCluster(hasSilos: false);
         await cluster.StartAsync();
-        var load = new JobLoad(jobs);
+        var load = new JobLoad();
 
         // Half of the workers use one node each, so that the nodes compete for the jobs.
         using var anyNode = NewClient(cluster.Nodes, learnsNodes: true);
         HttpKeyValueClient[] pinned = [.. cluster.Nodes.Select(node => NewClient([node], learnsNodes: false))];
         try
         {
-            var producing = Task.WhenAll(Enumerable.Range(0, 8).Select(_ => load.ProduceAsync(anyNode)));
-            var kills = 0;
             await WhileWorkingAsync(async () =>
             {
-                for (var every = Effort.Of(50, inLongRuns: 1000); !producing.IsCompleted; kills++)
+                for (var kill = 0; kill < kills; kill++)
                 {
-                    var victim = cluster.Nodes[kills % cluster.Nodes.Count];
-                    await ProgressAsync(every);
+                    var (victim, before) = (cluster.Nodes[kill % cluster.Nodes.Count], load.Begun);
+                    var pushing = load.PushAsync(anyNode, jobsPerKill);
+                    await DeliveredAsync(before + (jobsPerKill / 5));
                     await victim.KillAsync();
-                    await ProgressAsync(every / 2);
+                    await DeliveredAsync(before + (jobsPerKill / 2));
                     await cluster.BringBackAsync(victim);
+                    await pushing;
                 }
-                await producing;
             });
 
             // Only a count without workers is exact.
@@ -45,7 +44,7 @@ public sealed class ReliableQueueTests(ITestOutputHelper output)
             var history = await load.ReadHistoryAsync(anyNode);
             output.WriteLine($"{kills} nodes killed; {history.Dead.Count} dead letters");
             Assert.Empty(history.Violations());
-            Assert.True(load.Stale > 0 && history.Dead.Count > 0 && load.Begun > jobs / 2, $"{load}");
+            Assert.True(load.Stale > 0 && history.Dead.Count > 0, $"{load}");
         }
         catch
         {
@@ -58,12 +57,8 @@ public sealed class ReliableQueueTests(ITestOutputHelper output)
             foreach (var client in pinned) client.Dispose();
         }
 
-        Task ProgressAsync(int more)
-        {
-            var before = load.Begun;
-            return Poll.UntilAsync(
-                "jobs are delivered", () => load.IsPushed || load.Begun >= before + more, state: load.ToString);
-        }
+        Task DeliveredAsync(int jobs) =>
+            Poll.UntilAsync("jobs are delivered", () => load.Begun >= jobs, state: load.ToString);
 
         async Task WhileWorkingAsync(Func<Task> run)
         {
