@@ -1,2 +1,2 @@
 - name: Types
-  href: ../../obj/api-docs/types/
+  href: ../../obj/api-reference/types/

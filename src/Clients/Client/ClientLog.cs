@@ -68,4 +68,24 @@ internal static partial class ClientLog
     [LoggerMessage(316, LogLevel.Error,
         "A change listener threw an exception for the new settings under '{Prefix}': check their values.")]
     public static partial void SettingsRejected(this ILogger logger, string prefix, Exception exception);
+
+    [LoggerMessage(380, LogLevel.Warning, "The worker of '{Queue}' cannot claim jobs, and keeps trying: {Reason}")]
+    public static partial void ClaimsFail(this ILogger logger, string queue, string reason);
+
+    [LoggerMessage(381, LogLevel.Information, "The worker of '{Queue}' can claim jobs again.")]
+    public static partial void ClaimsResumed(this ILogger logger, string queue);
+
+    [LoggerMessage(382, LogLevel.Warning, "Attempt {Attempt} of the job {Key} failed; the next is in {Seconds} s.")]
+    public static partial void JobFailed(
+        this ILogger logger, string key, int attempt, int seconds, Exception exception);
+
+    [LoggerMessage(383, LogLevel.Error, "Attempt {Attempt} of the job {Key} failed, so it becomes a dead letter.")]
+    public static partial void JobDied(this ILogger logger, string key, int attempt, Exception exception);
+
+    [LoggerMessage(384, LogLevel.Warning, "The job {Key} was canceled, because {Reason}.")]
+    public static partial void JobInterrupted(this ILogger logger, string key, string reason);
+
+    [LoggerMessage(385, LogLevel.Warning,
+        "The result of the job {Key} was not recorded, so it may be delivered again after its lease: {Reason}")]
+    public static partial void JobNotSettled(this ILogger logger, string key, string reason);
 }

@@ -27,6 +27,23 @@ public static class SequenceCalls
         this IKeyValueClient client, string prefix, Value value, CancellationToken cancellationToken) =>
         PushAsync(client, prefix, value, options: null, cancellationToken);
 
+    /// <summary>Stores a value as JSON under the next key of a sequence, which adds a job to that queue.</summary>
+    /// <exception cref="System.Text.Json.JsonException">The value cannot be written as JSON.</exception>
+    /// <inheritdoc cref="PushAsync(IKeyValueClient, string, Value, WriteOptions?, CancellationToken)"/>
+    public static Task<string> PushAsync<T>(
+        this IKeyValueClient client, string prefix, T value, WriteOptions? options = null,
+        CancellationToken cancellationToken = default)
+    {
+        var json = TypedCalls.Encode(prefix, value, TypedCalls.InfoOf<T>(client));
+        return PushAsync(client, prefix, json, options, cancellationToken);
+    }
+
+    /// <inheritdoc cref="PushAsync{T}(IKeyValueClient, string, T, WriteOptions?, CancellationToken)"/>
+    [OverloadResolutionPriority(-1)] // new() and default mean options
+    public static Task<string> PushAsync<T>(
+        this IKeyValueClient client, string prefix, T value, CancellationToken cancellationToken) =>
+        PushAsync(client, prefix, value, options: null, cancellationToken);
+
     /// <summary>Validates a push, and represents it as a put whose key is the prefix of the sequence.</summary>
     /// <exception cref="ArgumentException">An argument cannot be sent; the message says which.</exception>
     internal static PreparedOperation Prepare(string prefix, Value value, WriteOptions? options)

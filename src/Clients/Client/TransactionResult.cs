@@ -57,13 +57,22 @@ public sealed record TransactionResult(WriteResult Outcome, bool Succeeded, IRea
     /// <returns>Null if the key was absent or has been deleted.</returns>
     /// <exception cref="ArgumentException">The branch that ran has no operation for the key.</exception>
     /// <inheritdoc cref="GetValue" path="/exception[2]"/>
-    public long? GetRevision(string key) => Last(key, "operation", _ => true) switch
+    public long? GetRevision(string key) => Last(key, "operation", IsOnKey) switch
     {
         (_, BatchResult.Read read) => Found(read)?.Revision,
         (BatchOperation.Delete or BatchOperation.GetAndDelete, _) => null,
         (_, BatchResult.Written(WriteResult.Committed committed)) => committed.Revision,
         _ => null,
     };
+
+    /// <summary>Returns the key of the last job that the branch that ran pushed to a queue.</summary>
+    /// <exception cref="ArgumentException">The branch that ran has no push to this queue.</exception>
+    /// <exception cref="InvalidOperationException">The transaction did not commit.</exception>
+    public string GetPushedKey(string queue)
+    {
+        var pushed = (BatchResult.Written)Last(queue, "Push", operation => operation is BatchOperation.Push).Result;
+        return SequenceKeys.KeyAt(queue, pushed.Result.OrThrow(queue).Number!.Value);
+    }
 
     /// <summary>Returns this result with what it needs to look up a key and to deserialize its value.</summary>
     /// <param name="transaction">A copy of the caller's transaction, which no longer changes.</param>
@@ -72,6 +81,9 @@ public sealed record TransactionResult(WriteResult Outcome, bool Succeeded, IRea
         _client = client,
         _operations = Succeeded ? transaction.IfSo : transaction.Otherwise,
     };
+
+    private static bool IsOnKey(BatchOperation operation) =>
+        operation is not (BatchOperation.Push or BatchOperation.Ack);
 
     private static bool ReturnsValue(BatchOperation operation) =>
         operation is BatchOperation.Get or BatchOperation.GetAndDelete or BatchOperation.Increment;

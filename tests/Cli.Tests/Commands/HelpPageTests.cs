@@ -71,7 +71,7 @@ public class HelpPageTests
     {
         const string row = "  elect <name> [--  Wait to become\n  command]          the\n                    leader.\n";
         var page = MainHelp.Arrange($"Description:\n\nUsage:\n\nOptions:\n\nCommands:\n{row}  up  Start.");
-        Assert.Contains($"Queues and locks:\n{row}\n", page, StringComparison.Ordinal);
+        Assert.Contains($"Locks:\n{row}\n", page, StringComparison.Ordinal);
     }
 
     [Fact]

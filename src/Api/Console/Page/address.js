@@ -9,6 +9,8 @@ export const keyAddress = key => `#/keys/${encode(key)}`;
 
 export const watchAddress = pattern => pattern ? `#/watch/${encode(pattern)}` : '#/watch';
 
+export const queueAddress = prefix => `#/queues/${encode(prefix)}`;
+
 export const heading = key => el('header', {},
   el('a', { class: 'back', href: '#/keys' }, '‹ All keys'),
   el('h1', { class: 'key' }, el('bdi', {}, visible(key))));

@@ -28,7 +28,7 @@ export const isRejection = error => (error.status >= 400 && error.status < 500)
  * @throws {RequestError}
  */
 export async function send(method, path, { body, headers = {}, signal, seconds = 15, check, beforeSignIn } = {}) {
-  if (application && /^\/_\/(keys?|watch|folder|delete|history)\?/.test(path)) {
+  if (application && /^\/_\/(keys?|watch|folder|delete|history|push|queue|dead|dead\/retry)\?/.test(path)) {
     // With a name such as a/../b, the browser or a proxy would turn the path into that of other keys.
     if (!/^\w[\w.-]*$/.test(application))
       throw new RequestError(400, 'bad-request', `'${application}' is not the name of an application.`);

@@ -2,11 +2,11 @@
 
 import { keyAddress } from './address.js';
 import { el, setText } from './dom.js';
-import { membersOf, shortJson } from './json.js';
+import { membersOf } from './json.js';
 import { count, visible } from './text.js';
+import { previewOf } from './value.js';
 
 const KEPT = 300;
-const PREVIEW = 200;
 
 /** The keys whose last revision is remembered, as in the .NET client. */
 const REMEMBERED = 32_768;
@@ -66,9 +66,4 @@ export class Changes {
     this.#limit.hidden = false;
     setText(this.#limit, `Only the newest ${KEPT} rows are shown. Older rows dropped: ${count(++this.#dropped)}.`);
   }
-}
-
-function previewOf({ reason, value = reason ?? '', encoding }) {
-  const text = encoding ? '(bytes)' : value.startsWith('"') ? JSON.parse(value) : shortJson(value, PREVIEW);
-  return visible(text.length > PREVIEW ? `${text.slice(0, PREVIEW)}…` : text);
 }

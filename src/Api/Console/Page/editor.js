@@ -77,6 +77,33 @@ export function showCreation(place, prefix, created, close) {
   name.focus();
 }
 
+/** Shows a form that pushes a job. `pushed` is called with its key; `close` if the user cancels. */
+export function showPush(place, queue, pushed, close) {
+  const fields = valueFields({ type: TEXT_TYPE, text: '', isNew: true });
+  const delay = el('input', { name: 'delay', type: 'number', min: 0, step: 'any', placeholder: 'None' });
+  const message = el('div');
+  let last = null; // sending the same request again is a retry, whatever was typed in between
+  const push = async () => {
+    const edited = await fields.read();
+    const { body, type, query } = request(edited);
+    const later = delay.valueAsNumber > 0 ? `&delay=${delay.valueAsNumber.toFixed(3)}` : '';
+    const path = `/_/push?prefix=${encodeURIComponent(queue)}${query}${later}`;
+    if (last?.path !== path || !isSameValue(last.edited, edited)) last = { id: newId(), path, edited };
+    const headers = { 'Content-Type': type, 'Idempotency-Key': last.id };
+    let response;
+    await sendEdit(async () => { response = await send('POST', path, { body, headers }); });
+    if (!message.isConnected) return; // the user has left, and may be editing a key
+    releaseEdit();
+    pushed((await response.json()).key);
+  };
+  place.replaceChildren(form({
+    fields: [...fields.elements, el('label', { class: 'field' }, 'Delay in seconds', delay)],
+    message, label: 'Push', close,
+    submit: form => run(form, message, push),
+  }));
+  fields.focus();
+}
+
 /** @param showAgain shows the value again, whether it was saved or not; `changed` is called if it was. */
 export function showEditor(place, value, showAgain, changed) {
   const close = async () => {

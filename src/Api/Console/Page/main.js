@@ -1,15 +1,18 @@
-// Shows the view that the address names: #/, #/keys/<key> or #/watch/<prefix>.
+// Shows the view that the address names: #/, #/keys/<key>, #/watch/<prefix> or #/queues/<prefix>.
 
 import { offerApplications } from './applications.js';
 import { showCluster } from './cluster.js';
 import { el, setText } from './dom.js';
 import { showKeys } from './keys.js';
+import { showQueues } from './queues.js';
 import { authorization, isSignedIn, signIn, signOut } from './session.js';
 import { follow, onStatus } from './status.js';
 import { hasUnsavedEdit, mayLeave } from './unsaved.js';
 import { lastWatchAddress, showWatch } from './watch.js';
 
-const views = { '': ['Cluster', showCluster], keys: ['Keys', showKeys], watch: ['Watch', showWatch] };
+const views = {
+  '': ['Cluster', showCluster], keys: ['Keys', showKeys], watch: ['Watch', showWatch], queues: ['Queues', showQueues],
+};
 const main = document.getElementById('main');
 const watchLink = document.querySelector('.views a[href="#/watch"]');
 let current = null;

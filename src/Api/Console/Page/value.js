@@ -2,13 +2,14 @@
 
 import { RequestError, keyPath, send } from './api.js';
 import { el } from './dom.js';
-import { formatJson, jsonError } from './json.js';
-import { bytes } from './text.js';
+import { formatJson, jsonError, shortJson } from './json.js';
+import { bytes, visible } from './text.js';
 
 /** Longer values are cut until the user asks for the rest: a browser is slow with a million characters. */
 const SHOWN_CHARACTERS = 50_000;
 const SHOWN_BYTES = 2048;
 const ROW = 16;
+const PREVIEW = 200;
 const IMAGES = ['image/png', 'image/jpeg', 'image/gif', 'image/webp', 'image/avif'];
 
 /**
@@ -51,6 +52,12 @@ export function showValue(value) {
   if (value.kind === 'binary') return showBytes(value);
   const text = editable(value);
   return cut(text.length > SHOWN_CHARACTERS, value, isCut => isCut ? `${text.slice(0, SHOWN_CHARACTERS)}…` : text);
+}
+
+/** The start of a value on one line, from the JSON of the members of an event or a listed entry. */
+export function previewOf({ reason, value = reason ?? '', encoding }) {
+  const text = encoding ? '(bytes)' : value.startsWith('"') ? JSON.parse(value) : shortJson(value, PREVIEW);
+  return visible(text.length > PREVIEW ? `${text.slice(0, PREVIEW)}…` : text);
 }
 
 const isJson = type => /^application\/(?:[\w.+-]+\+)?json\b/i.test(type);

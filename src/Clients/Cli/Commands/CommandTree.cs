@@ -28,6 +28,7 @@ internal static class CommandTree
         foreach (var command in new StoreCommandLine(terminal, new(terminal)).All()) root.Subcommands.Add(command);
         foreach (var command in BulkCommands.All(terminal)) root.Subcommands.Add(command);
         foreach (var command in BackupCommands.All(terminal)) root.Subcommands.Add(command);
+        foreach (var command in new QueueCommands(terminal).All()) root.Subcommands.Add(command);
         foreach (var command in LockCommands.All(terminal)) root.Subcommands.Add(command);
         root.Subcommands.Add(ContextCommands.All(terminal));
         root.Subcommands.Add(CompletionCommand.Make(terminal));

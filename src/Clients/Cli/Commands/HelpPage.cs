@@ -48,7 +48,8 @@ internal sealed partial class HelpPage(HelpAction inner) : SynchronousCommandLin
         {
             var own = command.Arguments.SkipLast(1)
                 .Select(a => a.Arity.MinimumNumberOfValues > 0 ? $"<{a.Name}>" : $"[{a.Name}]");
-            return $"  kv {command.Name} {string.Join(' ', own)} [options] [{Program}]";
+            var program = command.Arguments[^1].Arity.MinimumNumberOfValues > 0 ? Program : $"[{Program}]";
+            return $"  kv {command.Name} {string.Join(' ', own)} [options] {program}";
         }
         var text = new StringBuilder(line);
         if (!command.Subcommands.Any(sub => IsAbout(line, sub)))
@@ -62,6 +63,7 @@ internal sealed partial class HelpPage(HelpAction inner) : SynchronousCommandLin
                 if (argument.Arity.MaximumNumberOfValues > 1)
                     text.Replace($"<{argument.Name}>   ", $"<{argument.Name}>...");
             }
+        text.Replace($"<{Program}>...", $"{Program}     ");
         return NestedOptional().Replace(text.ToString(), "$1");
     }
 

@@ -1,7 +1,5 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
-using OrleansKv.Cli.Clusters;
-using OrleansKv.Cli.Http;
 using OrleansKv.Cli.Locks;
 using OrleansKv.Cli.Store;
 
@@ -29,7 +27,7 @@ internal static class LockCommands
         var command = new Command("lock", "Wait for a lock, and run a command while holding it.") { holding.Name };
         holding.AddTo(command);
         command.Options.Add(value);
-        return With(command, terminal, (parsed, client, _, cancellation) =>
+        return ClientCommand.Make(command, terminal, (parsed, client, _, cancellation) =>
         {
             var (name, _, words) = holding.Split(parsed, mayHaveValue: false);
             return new LockRun(terminal, client, name, ClientOptions.IsJson(parsed))
@@ -49,7 +47,7 @@ internal static class LockCommands
         var command = new Command("elect", "Wait to become leader, or show the leader.") { holding.Name, value };
         holding.AddTo(command);
         command.Options.Add(watch);
-        return With(command, terminal, (parsed, client, _, cancellation) =>
+        return ClientCommand.Make(command, terminal, (parsed, client, _, cancellation) =>
         {
             var (name, given, words) = holding.Split(parsed, mayHaveValue: true);
             var (isCandidate, json) = (given is not null || words.Count > 0, ClientOptions.IsJson(parsed));
@@ -70,58 +68,10 @@ internal static class LockCommands
             Description = "Only names with this prefix.",
             Arity = ArgumentArity.ZeroOrOne,
         };
-        return With(
+        return ClientCommand.Make(
             new("locks", "List the locks and elections, with their holders and waiters.") { prefix }, terminal,
             (parsed, client, clock, cancellation) => new LockReport(terminal, client, ClientOptions.IsJson(parsed))
                 .ListAsync(Prefix.Of(parsed.GetValue(prefix) ?? ""), clock, cancellation));
-    }
-
-    /// <summary>
-    /// Gives a command the client options, and an action that runs with the .NET client. The client's failures become
-    /// exit codes.
-    /// </summary>
-    private static Command With(
-        Command command, Terminal terminal,
-        Func<ParseResult, IKeyValueClient, StoreClock, CancellationToken, Task<int>> run)
-    {
-        var shared = new ClientOptions();
-        shared.AddTo(command);
-        command.Options.Add(ClientOptions.NewApplication());
-        command.SetAction(async (parsed, cancellation) =>
-        {
-            var retry = new RetryPolicy();
-            using var connection = shared.Connect(parsed, terminal, seconds => retry = RetryPolicy.Within(seconds));
-            var options = new OrleansKvHttpOptions
-            {
-                Retry = retry,
-                Access = connection.Client.Access with
-                {
-                    Warn = problem => Print.Warning(terminal, problem, ClientOptions.IsJson(parsed)),
-                },
-                LearnNodes = connection is { Servers.Failover: true, Client.More: not null },
-                Recalled = (connection.Client.More as ContextServers)?.Saved,
-            };
-            foreach (var node in connection.Servers.Servers.Select(s => s.Address).Distinct()) options.Nodes.Add(node);
-            using var client = new HttpKeyValueClient(options, null, terminal.Time, terminal.Random);
-            try
-            {
-                var clock = new StoreClock(connection.Client, connection.Servers, terminal.Time);
-                return await run(parsed, client, clock, cancellation);
-            }
-            catch (ArgumentException e) when (e.ParamName is "name" or "options" or "prefix")
-            {
-                throw CliException.Usage(OptionChecks.Plain(e));
-            }
-            catch (KeyValueException e)
-            {
-                throw new CliException(
-                    e is RequestRefusedException refused
-                        ? StoreClient.ExitCodeOf(refused.Status, refused.Type)
-                        : ExitCode.Unavailable,
-                    e.Message);
-            }
-        });
-        return command;
     }
 
     /// <summary>The arguments and options of a command that acquires a lock.</summary>

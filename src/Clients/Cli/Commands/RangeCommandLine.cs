@@ -107,7 +107,7 @@ internal sealed class RangeCommandLine(StoreWords words)
     public Command Take()
     {
         var prefix = new Argument<string>("prefix") { Description = "The queue's key prefix." };
-        const string does = "Delete the first key of a queue, and show the key and its value.";
+        const string does = "Delete the first key of a queue without a lease, and show it.";
         return words.Make(
             new("take", does) { prefix, words.From, words.To, words.Reverse },
             (parsed, _) =>

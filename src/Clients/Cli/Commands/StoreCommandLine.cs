@@ -88,15 +88,17 @@ internal sealed class StoreCommandLine(Terminal terminal, StoreWords words)
 
     private Command Push()
     {
-        var prefix = new Argument<string>("prefix") { Description = "The sequence's key prefix." };
-        const string does = "Store a value under the next key of a sequence, and show that key.";
-        var command = new Command("push", does) { prefix, words.Value, words.Ttl, words.Type };
+        var prefix = new Argument<string>("prefix") { Description = "The key prefix of the queue or sequence." };
+        const string does = "Add a value to a queue or sequence, and show its key.";
+        var delay = QueueCommands.NewDelay();
+        var command = new Command("push", does) { prefix, words.Value, delay, words.Ttl, words.Type };
         return words.Make(command, async (parsed, cancellation) =>
         {
             var content = await words.ContentAsync(parsed, parsed.GetRequiredValue(words.Value), cancellation);
-            return new StoreCommand.Push(StoreCommand.Write.Of(
-                OperationTable.Put, parsed.GetRequiredValue(prefix), content: content,
-                    ttl: parsed.GetValue(words.Ttl)));
+            var put = StoreCommand.Write.Of(
+                OperationTable.Put, parsed.GetRequiredValue(prefix), content: content, ttl: parsed.GetValue(words.Ttl));
+            var change = put.Change with { Delay = QueueCommands.TimeOf(parsed, delay) ?? TimeSpan.Zero };
+            return new StoreCommand.Push(put with { Change = change });
         });
     }
 

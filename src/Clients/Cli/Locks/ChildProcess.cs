@@ -1,7 +1,9 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Runtime.InteropServices;
+using System.Runtime.Versioning;
 using System.Text;
+using Microsoft.Win32.SafeHandles;
 
 namespace OrleansKv.Cli.Locks;
 
@@ -11,7 +13,7 @@ namespace OrleansKv.Cli.Locks;
 /// </summary>
 internal sealed record ChildProcess(int Id, Task<ChildExit> Exit)
 {
-    /// <summary>A buffer size that fits posix_spawnattr_t, sigset_t and struct sigaction in every C library.</summary>
+    /// <summary>A buffer size that fits the types of posix_spawn, sigset_t and sigaction in every C library.</summary>
     private const int OpaqueBytes = 1024;
 
     private const nint Default = 0, Ignore = 1;
@@ -23,10 +25,16 @@ internal sealed record ChildProcess(int Id, Task<ChildExit> Exit)
     /// call.
     /// </summary>
     /// <param name="variables">Added to the environment.</param>
+    /// <param name="input">
+    /// The command's standard input; null to inherit kv's. A command with its own input is detached from the keyboard:
+    /// it leads a new process group, so Ctrl-C reaches only kv.
+    /// </param>
     /// <exception cref="Win32Exception">It could not be started.</exception>
-    public static ChildProcess Start(IReadOnlyList<byte[]> command, IReadOnlyDictionary<string, string> variables)
+    public static ChildProcess Start(
+        IReadOnlyList<byte[]> command, IReadOnlyDictionary<string, string> variables, SafeFileHandle? input = null)
     {
-        if (OperatingSystem.IsWindows()) return StartOnWindows([.. command.Select(Encoding.UTF8.GetString)], variables);
+        if (OperatingSystem.IsWindows())
+            return StartOnWindows([.. command.Select(Encoding.UTF8.GetString)], variables, input);
         // env searches the PATH as a shell does, and has its exit codes 126 and 127. But it would take a path with '='
         // for a variable, and run nothing: nice runs that one.
         var runner = (command[0].Contains((byte)'=') ? "/usr/bin/env -- nice -n 0 --" : "/usr/bin/env --").Split(' ');
@@ -35,7 +43,8 @@ internal sealed record ChildProcess(int Id, Task<ChildExit> Exit)
         var handler = new byte[OpaqueBytes];
         _ = SetAction(Signal.Terminate, null, handler);
         if (Inheritance.Ignores("TERM")) _ = SetHandler(Signal.Terminate, Ignore);
-        var id = Spawn([.. runner.Select(Encoding.UTF8.GetBytes), .. command], Inheritance.Variables(variables));
+        var id = Spawn(
+            [.. runner.Select(Encoding.UTF8.GetBytes), .. command], Inheritance.Variables(variables), input);
         // The runtime has one handler for all signals, but does not install it for those that the caller ignores. A
         // command may handle them all the same, as a service under nohup does SIGHUP.
         foreach (var signal in ProcessTree.Passed) _ = SetAction(signal, handler, null);
@@ -43,9 +52,15 @@ internal sealed record ChildProcess(int Id, Task<ChildExit> Exit)
             () => WaitFor(id), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default));
     }
 
-    private static ChildProcess StartOnWindows(string[] command, IReadOnlyDictionary<string, string> variables)
+    [SupportedOSPlatform("windows")]
+    private static ChildProcess StartOnWindows(
+        string[] command, IReadOnlyDictionary<string, string> variables, SafeFileHandle? input)
     {
-        var start = new ProcessStartInfo(command[0], command[1..]);
+        var start = new ProcessStartInfo(command[0], command[1..])
+        {
+            StandardInputHandle = input,
+            CreateNewProcessGroup = input is not null,
+        };
         foreach (var (name, value) in variables) start.Environment[name] = value;
         var started = Process.Start(start)!;
         return new(started.Id, WaitAsync(started));
@@ -58,22 +73,26 @@ internal sealed record ChildProcess(int Id, Task<ChildExit> Exit)
         }
     }
 
-    private static int Spawn(List<byte[]> arguments, List<byte[]> variables)
+    private static int Spawn(List<byte[]> arguments, List<byte[]> variables, SafeFileHandle? input)
     {
-        const short ResetSignals = 4; // POSIX_SPAWN_SETSIGDEF
+        const short NewGroup = 2, ResetSignals = 4; // POSIX_SPAWN_SETPGROUP, POSIX_SPAWN_SETSIGDEF
         nint[] argv = [.. arguments.Select(Copy), 0], envp = [.. variables.Select(Copy), 0];
         var attributes = Marshal.AllocHGlobal(OpaqueBytes);
         _ = InitAttributes(attributes);
-        _ = SetFlags(attributes, ResetSignals);
+        _ = SetFlags(attributes, input is null ? ResetSignals : (short)(ResetSignals | NewGroup));
+        var actions = Marshal.AllocHGlobal(OpaqueBytes);
+        _ = InitActions(actions);
+        if (input is not null) _ = AddDuplicate(actions, (int)input.DangerousGetHandle(), 0);
         _ = SetDefaultSignals(attributes, SignalsToReset());
         // posix_spawn cannot set the child's open file limit, so kv briefly adopts its caller's limit for the child to
         // inherit.
         _ = GetLimit(OpenFilesLimit, out var own);
         _ = SetLimit(OpenFilesLimit, own with { Soft = Inheritance.OpenFiles(own.Hard) ?? own.Soft });
-        var error = PosixSpawn(out var id, argv[0], 0, attributes, argv, envp);
+        var error = PosixSpawn(out var id, argv[0], actions, attributes, argv, envp);
         _ = SetLimit(OpenFilesLimit, own);
         _ = DestroyAttributes(attributes);
-        foreach (var memory in argv.Concat(envp).Append(attributes)) Marshal.FreeHGlobal(memory);
+        _ = DestroyActions(actions);
+        foreach (var memory in argv.Concat(envp).Concat([attributes, actions])) Marshal.FreeHGlobal(memory);
         return error == 0 ? id : throw new Win32Exception(error);
     }
 
@@ -137,6 +156,18 @@ internal sealed record ChildProcess(int Id, Task<ChildExit> Exit)
     [DllImport("libc", EntryPoint = "posix_spawnattr_setsigdefault")]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static extern int SetDefaultSignals(nint attributes, ulong[] signals);
+
+    [DllImport("libc", EntryPoint = "posix_spawn_file_actions_init")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int InitActions(nint actions);
+
+    [DllImport("libc", EntryPoint = "posix_spawn_file_actions_destroy")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int DestroyActions(nint actions);
+
+    [DllImport("libc", EntryPoint = "posix_spawn_file_actions_adddup2")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int AddDuplicate(nint actions, int from, int to);
 
     [DllImport("libc", EntryPoint = "waitpid", SetLastError = true)]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]

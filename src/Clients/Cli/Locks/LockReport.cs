@@ -61,7 +61,7 @@ internal sealed class LockReport(Terminal terminal, IKeyValueClient client, bool
                 Text(await clock.UntilAsync(held?.ExpiresAt, cancellation)), $"{waiters}",
                 Print.Visible(holder?.Value ?? None)]);
         }
-        if (rows.Count > 1) PrintTable(rows);
+        if (rows.Count > 1) TextTable.Write(terminal.Out, rows);
         if (locks.Count == 0 && Prefix.Advice(prefix, "lock") is { } advice) terminal.Error.WriteLine(advice);
         return ExitCode.Ok;
     }
@@ -75,12 +75,4 @@ internal sealed class LockReport(Terminal terminal, IKeyValueClient client, bool
     private static string Text(TimeSpan? left) => left is { } span
         ? Math.Max(0, span.TotalSeconds).ToString("0.0", CultureInfo.InvariantCulture)
         : None;
-
-    private void PrintTable(List<string[]> rows)
-    {
-        var widths = rows[0].Select((_, i) => rows.Max(row => Cells.Width(row[i]))).ToArray();
-        foreach (var row in rows)
-            terminal.Out.WriteLine(string.Join(
-                "  ", row.Select((text, i) => text + new string(' ', widths[i] - Cells.Width(text)))).TrimEnd());
-    }
 }

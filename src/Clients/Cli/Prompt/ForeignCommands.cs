@@ -45,6 +45,13 @@ internal static class ForeignCommands
         ["LOCK"] = "lock NAME -- COMMAND",
         ["ELECT"] = "elect NAME",
         ["LOCKS"] = "locks",
+        ["WORK"] = "work QUEUE -- COMMAND",
+        ["CLAIM"] = "claim QUEUE",
+        ["ACK"] = "ack RECEIPT",
+        ["NACK"] = "nack RECEIPT",
+        ["EXTEND"] = "extend RECEIPT",
+        ["QUEUE"] = "queue QUEUE",
+        ["DEAD"] = "dead list QUEUE",
     };
 
     /// <returns>Advice on what to type at the prompt instead; null if kv has no equivalent.</returns>

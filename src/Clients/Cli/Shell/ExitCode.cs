@@ -47,11 +47,12 @@ internal static class ExitCode
         Exit codes:
           0  success
           1  incorrect usage, or rejected input
-          2  no such key
+          2  no such key (claim: no job is due)
           3  a condition was not met (server start: running, but not ready;
              verify, import, revert, clear: incomplete;
              node: canceled, or finished but a new node is not serving;
-             lock, elect: not acquired in time)
+             lock, elect: not acquired in time;
+             ack, nack, extend: the receipt is stale)
           4  no node could serve the request: definitely not applied
           5  outcome unknown: the change may have taken effect, or may in the next seconds
           6  an internal error in a node or in this tool

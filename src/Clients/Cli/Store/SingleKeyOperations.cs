@@ -98,7 +98,7 @@ internal sealed class SingleKeyOperations(CommandContext context)
         var reply = await context.Client.SendAndCheckAsync(servers, request, cancellation);
         using var answer = JsonDocument.Parse(reply.Body);
         if (context.Json) Print.Element(context.Out, answer.RootElement);
-        else PrintText(context.Terminal, answer.RootElement.GetProperty("key").GetString()!);
+        else ValueOutput.WriteText(context.Terminal, answer.RootElement.GetProperty("key").GetString()!);
     }
 
     public async Task GetAsync(StoreCommand.Get get, ServerChoice servers, CancellationToken cancellation)
@@ -245,39 +245,9 @@ internal sealed class SingleKeyOperations(CommandContext context)
         else output.WriteLine($"{reply.Body.Length} bytes written to {Print.Visible(file)}");
     }
 
-    private void WriteRaw(ReadOnlyMemory<byte> bytes)
-    {
-        using var stream = context.Terminal.OpenOut();
-        stream.Write(bytes.Span);
-    }
+    private void WriteRaw(ReadOnlyMemory<byte> bytes) => ValueOutput.WriteRaw(context.Terminal, bytes);
 
-    // A pipe receives the text unchanged; on a screen it must not move the cursor or set the title.
-    private static void PrintText(Terminal terminal, string text) =>
-        terminal.Out.WriteLine(terminal.OutputIsTerminal ? Print.Visible(text, lines: true) : text);
-
-    /// <summary>
-    /// Prints a value. A pipe or a file gets exactly its bytes, except from the prompt, whose results are lines.
-    /// </summary>
-    /// <param name="advice">
-    /// Tells the user how to get the bytes of a binary value. The default also works for a deleted value, which cannot
-    /// be read again.
-    /// </param>
-    public void PrintValue(ReadOnlyMemory<byte> bytes, string? type, string advice = "'base64 -d' decodes them")
-    {
-        var terminal = context.Terminal;
-        if (!terminal.OutputIsTerminal && !context.IsPrompt)
-        {
-            if (Utf8.IsValid(bytes.Span)) terminal.Out.Write(Encoding.UTF8.GetString(bytes.Span));
-            else if (!terminal.IsOutputClosed) WriteRaw(bytes);
-            return;
-        }
-        if (Utf8.IsValid(bytes.Span))
-        {
-            PrintText(terminal, Encoding.UTF8.GetString(bytes.Span));
-            return;
-        }
-        terminal.Out.WriteLine(Convert.ToBase64String(bytes.Span));
-        terminal.Error.WriteLine(
-            Print.Visible($"({bytes.Length} bytes of {type ?? Value.Binary} as base64; {advice})"));
-    }
+    /// <inheritdoc cref="ValueOutput.Write"/>
+    public void PrintValue(ReadOnlyMemory<byte> bytes, string? type, string? advice = null) =>
+        ValueOutput.Write(context.Terminal, bytes, type, context.IsPrompt, advice);
 }

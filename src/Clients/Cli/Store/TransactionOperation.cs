@@ -23,17 +23,17 @@ internal sealed class TransactionOperation(CommandContext context)
             servers, TransactionRequests.Request(command.Json, id), cancellation);
         using var answer = BatchResults.Parse(reply.Body);
         var succeeded = answer.RootElement.GetProperty("succeeded").GetBoolean();
-        List<(OperationInfo? Operation, JsonElement Result)> steps =
-            [.. Items(lists, succeeded ? "then" : "else").Select(OperationOf).Zip(BatchResults.ResultsIn(answer))];
+        List<(JsonElement Item, JsonElement Result)> steps =
+            [.. Items(lists, succeeded ? "then" : "else").Zip(BatchResults.ResultsIn(answer))];
         if (reply.Lost is { } lost && PreparedTransaction.LeavesOpen(
-            steps.Any(step => step.Operation is not null && StatusOf(step.Result) < 300), succeeded,
-            Items(lists, "if").All(IsOfRevision), Items(lists, "else").Any(item => OperationOf(item) is not null)))
+            steps.Any(step => IsWrite(step.Item) && StatusOf(step.Result) < 300), succeeded,
+            Items(lists, "if").All(IsOfRevision), Items(lists, "else").Any(IsWrite)))
             throw new CliException(
                 ExitCode.Unknown,
                 $"Outcome unknown: the transaction may still take effect ({lost}; the retry changed nothing). "
                 + StoreClient.SettleAdvice);
         if (context.Json) Print.Element(context.Out, answer.RootElement);
-        else foreach (var (operation, result) in steps) context.Out.WriteLine(Line(operation, result));
+        else foreach (var (item, result) in steps) context.Out.WriteLine(Line(item, result));
         if (succeeded) return;
         var instead = steps.Count == 0 ? "nothing was changed" : "\"else\" was carried out";
         var which = await ExplainAsync(Items(lists, "if"), servers, cancellation);
@@ -87,7 +87,7 @@ internal sealed class TransactionOperation(CommandContext context)
     {
         try
         {
-            return Items(lists, "then").Concat(Items(lists, "else")).Any(item => OperationOf(item) is not null);
+            return Items(lists, "then").Concat(Items(lists, "else")).Any(IsWrite);
         }
         catch (InvalidOperationException)
         {
@@ -105,7 +105,9 @@ internal sealed class TransactionOperation(CommandContext context)
             ? list.EnumerateArray().Where(item => item.ValueKind == JsonValueKind.Object)
             : [];
 
-    /// <returns>Null for a get.</returns>
+    private static bool IsWrite(JsonElement item) => ValueJson.Text(item, "op") != "get";
+
+    /// <returns>Null for a get, a push and an ack.</returns>
     private static OperationInfo? OperationOf(JsonElement item) =>
         item.TryGetProperty("op", out var op) && op.ValueKind == JsonValueKind.String
             ? OperationTable.All.FirstOrDefault(row => op.ValueEquals(row.Name))
@@ -116,12 +118,14 @@ internal sealed class TransactionOperation(CommandContext context)
 
     private static int StatusOf(JsonElement result) => result.GetProperty("status").GetInt32();
 
-    private string Line(OperationInfo? operation, JsonElement result)
+    private string Line(JsonElement item, JsonElement result)
     {
+        if (ValueJson.Text(item, "op") == "ack") return "acknowledged";
         var (key, status) = (Print.Visible(result.GetProperty("key").GetString()!), StatusOf(result));
         if (status == 404) return $"{key}: no such key";
         if (status >= 300) return $"{key}: {ValueJson.Text(result, "detail")}";
-        if (operation is null)
+        if (ValueJson.Text(item, "op") == "push") return $"{key}: pushed";
+        if (OperationOf(item) is not { } operation)
             return $"{key} = {Show(ValueJson.Read(result)!)}  (revision {result.GetProperty("revision")})";
         var done = ResultJson.Read(result, operation, isCreated: status == 201);
         return operation.Returns switch
