@@ -106,6 +106,21 @@ public sealed partial class PageTests
     }
 
     [Fact]
+    public async Task Accounts_are_summed_in_a_snapshot()
+    {
+        await using var store = await TestingHost.InMemoryKeyValueClient.StartAsync();
+        await store.SetAsync("accounts/1", 30);
+        await store.SetAsync("accounts/2", 12);
+
+        var accounts = new KeyRange { Prefix = "accounts/", Consistency = Consistency.Snapshot };
+        var total = 0L;
+        await foreach (var account in store.ListRangeAsync<long>(accounts))
+            total += account.Value;
+
+        Assert.Equal(42, total);
+    }
+
+    [Fact]
     public async Task Two_clusters_have_nested_sections()
     {
         var json = Page.Code("json").Single();
