@@ -39,7 +39,8 @@ public sealed class WorkerTests
             await Poll.UntilAsync(
                 $"{queue} is empty", async () => await cluster.Client.GetQueueStatusAsync(queue) is { Depth: 0 });
         await host.StopAsync().Soon();
-        Assert.Equal(Jobs * (Jobs + 1), await cluster.Client.GetAsync<int>("sum"));
+        var read = await cluster.Client.TransactAsync(new Transaction().Then(new BatchOperation.Get("sum")));
+        Assert.Equal(Jobs * (Jobs + 1), read.Get<int>("sum"));
 
         static void Hurry(RetryPolicy retry) => retry.Deadline = TimeSpan.FromSeconds(2);
 
