@@ -38,6 +38,7 @@ internal sealed class PartFile : IDisposable
         _to = to;
         _part = Path.GetTempFileName();
         Stream = Create(_part);
+        Delete(); // the open stream still works, and a killed process leaves no data behind
     }
 
     public FileStream Stream { get; }
@@ -61,7 +62,7 @@ internal sealed class PartFile : IDisposable
     /// <summary>Deletes what was written, unless it is complete.</summary>
     public void Dispose()
     {
-        if (!_isRenamed && !_isKept) Delete();
+        if (_to is null && !_isRenamed && !_isKept) Delete();
         Stream.Dispose();
     }
 

@@ -63,7 +63,7 @@ internal sealed class SnapshotLister(
         foreach (var holder in holders.OrderBy(link => !link.IsReachable || replicas.Avoids(link)))
         {
             var (page, isLost) = await TryReadAsync(holder.Node, query, cursor, cancellationToken);
-            isExpired &= isLost;
+            isExpired &= isLost || !holder.IsReachable; // the holders are a majority, so one of them has answered
             if (page is null) continue;
 
             // A listing of one page has given its client no cursor, so no request can follow.

@@ -30,16 +30,14 @@ internal sealed class Export(
         await using var open = await OpenAsync(cancellation);
         if (open is null) CheckFile();
         if (options.Prefix is null && client.Access.Application is null) await RefuseApplicationsAsync(cancellation);
-        // A snapshot goes to a temporary file first, because it would expire while a slow reader blocks the output. So
-        // does any export that standard error is redirected into, so that no error message follows a partial export.
-        if (open is not null && !options.IsSnapshot && terminal.Error != TextWriter.Null)
+        if (open is not null)
         {
-            await WriteAsync(open, cancellation);
+            await SendAsync(open, cancellation);
         }
         else
         {
             // A partial export must not look like a complete one.
-            using var part = open is null ? OutputFile.Create(file) : new PartFile(open);
+            using var part = OutputFile.Create(file);
             await WriteAsync(part.Stream, cancellation);
             part.Complete(options.Replaces);
         }
@@ -90,6 +88,32 @@ internal sealed class Export(
             throw CliException.Usage(
                 $"The export would leave out these applications: {string.Join(", ", names)}. Export each with "
                 + "--application NAME, and the other keys with --prefix '*', or use 'kv backup'.");
+    }
+
+    /// <summary>Writes the export to a pipe or a device, usually by way of a temporary file.</summary>
+    private async Task SendAsync(Stream output, CancellationToken cancellation)
+    {
+        using var spool = TrySpool(output);
+        await WriteAsync(spool?.Stream ?? output, cancellation);
+        if (spool is null) return;
+        spool.Stream.Position = 0;
+        await spool.Stream.CopyToAsync(output, cancellation);
+    }
+
+    /// <returns>Null if the export goes directly to the output.</returns>
+    private PartFile? TrySpool(Stream output)
+    {
+        // Standard error is redirected into the export, and no error message may follow a partial one.
+        if (terminal.Error == TextWriter.Null) return new(output);
+        try
+        {
+            // A snapshot would expire while a slow reader blocks the output.
+            return options.IsSnapshot ? new(output) : null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return null; // a read-only container; most readers are fast enough
+        }
     }
 
     private async Task WriteAsync(Stream stream, CancellationToken cancellation)
