@@ -22,7 +22,7 @@ public enum Consistency
     /// <summary>
     /// For listings and counts: all pages show what was committed at one instant during the first request, with whole
     /// transactions. While clients write, the first page may take about a second. Request each further page within
-    /// 30 s, or it fails with a <see cref="RequestRefusedException"/> of the type "no-snapshot".
+    /// 30 s, or it fails with a <c>RequestRefusedException</c> of the type "no-snapshot".
     /// </summary>
     Snapshot,
 }
