@@ -22,35 +22,13 @@ internal static class Snapshots
         if (!await caller.TryListAsync(limit, cancellation)) return new Refusal.Overloaded();
         if (caller.Application is { } name)
             prefix = new ApplicationRange(name).Stored(new ListQuery(prefix, null, limit)).Prefix;
-        var read = ResultOf(
-            await engine.Store.ReadSnapshotAsync(prefix, position, limit, cancellation, ReaderOf(caller)));
+        var reader = SnapshotPages.ReaderOf(caller);
+        var read = SnapshotPages.ResultOf(
+            await engine.Store.ReadSnapshotAsync(prefix, position, limit, cancellation, reader));
         if (read.Refusal is { } failure) return failure;
         var page = read.Value.AsSeenBy(caller, withHistories);
         caller.Reservation?.Take(page.Records.Bytes); // never refused: after the last page the snapshots are gone
         return page;
-    }
-
-    /// <summary>The name under which the caller's snapshots are limited; null for an admin.</summary>
-    internal static string? ReaderOf(Caller caller) => caller.Grant.Role == Role.Admin ? null : caller.Grant.Holder;
-
-    internal static Result<SnapshotPage.Read> ResultOf(SnapshotPage page) => page switch
-    {
-        SnapshotPage.Failed failed => new Refusal.NoSnapshot(failed.Reason),
-        SnapshotPage.Unavailable lost => new Refusal.Unavailable(lost.Reason),
-        _ => (SnapshotPage.Read)page,
-    };
-
-    /// <summary>Removes the prefix of the caller's application from the keys, and optionally the histories.</summary>
-    internal static SnapshotPage.Read AsSeenBy(this SnapshotPage.Read page, Caller caller, bool withHistories)
-    {
-        if (!withHistories && page.Records.HasHistories)
-            Rewrite(entries => entries.Where(e => !e.IsDeleted).Select(e => e with { History = default }));
-        if (caller.Application is not null)
-            Rewrite(entries => entries.Select(e => e with { Key = Applications.Plain(e.Key) }));
-        return page;
-
-        void Rewrite(Func<List<BackupItem.Entry>, IEnumerable<BackupItem.Entry>> change) =>
-            page = page with { Records = BackupRecords.Of(change(page.Records.Decode())) };
     }
 
     /// <summary>Writes the file that 'kv backup' would: of the caller's application, or of the whole store.</summary>

@@ -48,9 +48,9 @@ internal static class SnapshotListings
         // The wait for a snapshot uses no listing permit, or it would keep ordinary listings waiting too.
         var (cursor, problem) = query.After is { } text
             ? (ListingCursor.Parse(text, range), null)
-            : await store.BeginAsync(range, Snapshots.ReaderOf(caller), cancellation);
+            : await store.BeginAsync(range, SnapshotPages.ReaderOf(caller), cancellation);
         if (cursor is null) return problem is null ? BadCursor : new Refusal.Unavailable(problem);
         if (!await caller.TryListAsync(query.Limit, cancellation)) return new Refusal.Overloaded();
-        return Snapshots.ResultOf(await store.ReadAsync(range, cursor, cancellation));
+        return SnapshotPages.ResultOf(await store.ReadAsync(range, cursor, cancellation));
     }
 }
