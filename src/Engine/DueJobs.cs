@@ -98,12 +98,26 @@ internal sealed class DueJobs(StoreEngine engine, Caller caller, string queue)
 
         // Ask for each job as a take does. That gives every node different keys, and skips other queues' keys.
         var next = query with { Limit = 1, Mode = ListMode.Next };
-        var offers = await Task.WhenAll(
-            page.Value.Select(_ => engine.ListAsync(caller, next, CancellationToken.None).AsTask()));
-        if (offers.Select(offer => offer.OrThrow().Error).OfType<string>().FirstOrDefault() is { } error)
+        var offers = await Task.WhenAll(page.Value.Select(_ => OfferAsync(next)));
+        if (offers.Select(offer => offer.Error).OfType<string>().FirstOrDefault() is { } error)
             return new Refusal.Unavailable(error);
-        var offered = offers.SelectMany(offer => offer.Value.Keys).DistinctBy(job => job.Key)
+        var offered = offers.SelectMany(offer => offer.Keys).DistinctBy(job => job.Key)
             .OrderBy(job => job.Key.Text, KeyOrder.Instance).ToList();
         return offered.Count > 0 ? offered : own;
+    }
+
+    /// <summary>
+    /// Asks for the next key that belongs to no other queue. This queue counts as a sequence even before its first
+    /// push. Otherwise it would be a folder, as for a take, and its workers would get the jobs of the queues below it.
+    /// </summary>
+    private async Task<ListResult> OfferAsync(ListQuery next)
+    {
+        return await new NestedSequences(next, PageAsync, IsSequenceAsync).SkipAsync(await PageAsync(next));
+
+        ValueTask<ListResult> PageAsync(ListQuery asked) =>
+            engine.ListUncheckedAsync(caller, asked, CancellationToken.None);
+
+        ValueTask<bool> IsSequenceAsync(string prefix) =>
+            prefix == queue ? new(true) : engine.IsSequenceAsync(caller, prefix, CancellationToken.None);
     }
 }

@@ -89,6 +89,15 @@ public sealed class ClaimTests : IDisposable
         Assert.Equal(20, (await DrainAsync("q/other/")).Count);
     }
 
+    [Theory, InlineData("mail/", "mail/bulk/"), InlineData("mail", "mail/")]
+    public async Task A_queue_without_a_push_yet_gets_no_job_of_a_queue_below_it(string queue, string below)
+    {
+        await PushAsync(below);
+        await PutAsync(queue + "own");
+        Assert.Equal([queue + "own"], await DrainAsync(queue));
+        Assert.Equal([SequenceKeys.KeyAt(below, 1)], await DrainAsync(below));
+    }
+
     [Theory, InlineData(false), InlineData(true)]
     public async Task A_take_skips_the_jobs_that_are_delayed_or_claimed(bool descending)
     {
