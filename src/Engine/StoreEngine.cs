@@ -95,6 +95,28 @@ internal sealed class StoreEngine(
         return ApplyAsync(caller, key, change, cancellation);
     }
 
+    /// <summary>
+    /// Applies validated changes of different keys together, as far as the store can. See
+    /// <see cref="INodeStore.ChangeManyAsync"/>.
+    /// </summary>
+    internal async ValueTask<Outcome?[]> ChangeManyAsync(
+        Caller caller, List<(Key Key, Change Change)> all, CancellationToken cancellation)
+    {
+        cancellation.ThrowIfCancellationRequested();
+        var bytes = all.Sum(one => one.Change.Value?.Bytes.Length ?? 0);
+        using var place = caller.Rules.WaitsForRoom ? await Admission.PlaceAsync(bytes, caller.Client) : null;
+        if (caller.Rules.WaitsForRoom && place is null) return new Outcome?[all.Count];
+        var started = time.GetTimestamp();
+        var outcomes = await store.ChangeManyAsync(
+            all.ConvertAll(one => (Stored(caller, one.Key), one.Change)), caller.Arrival);
+        foreach (var ((key, _), outcome) in all.Zip(outcomes))
+            if (outcome is not null)
+                Sampled(caller, key, isWrite: true);
+        if ((place is not null || caller.Reservation is not null) && outcomes.Any(outcome => outcome is not null))
+            Admission.Measured(started, bytes);
+        return outcomes;
+    }
+
     /// <inheritdoc cref="INodeStore.Grace"/>
     public TimeSpan Grace => store.Grace;
 

@@ -46,8 +46,8 @@ internal sealed class BaseServices
         QuorumReader = new(Role, Replicas, Terms, Clock, Rounds);
         QuorumPages = new(Replicas, Clock, StoreTime);
         Locks = new(Replicas, Clock, Ids, QuorumReader, Executions, ProposeOnceAsync);
-        var gate = new ProposalGate(role, Refusals, Pauses, Waiting);
-        ProposerFactory = new(Replicas, clock, gate, Locks, Rounds, OwnShare, parked, Seeds, RetryDates, report);
+        Proposals = new(role, Refusals, Pauses, Waiting);
+        ProposerFactory = new(Replicas, clock, Proposals, Locks, Rounds, OwnShare, parked, Seeds, RetryDates, report);
 
         PolicyCopy = new(Replicas, clock.Time);
         PolicyReader = new(Role, Replicas, Clock, QuorumReader, ProposerFactory, PolicyCopy);
@@ -85,6 +85,8 @@ internal sealed class BaseServices
     public Seeds Seeds { get; }
 
     public QuorumReader QuorumReader { get; }
+
+    public ProposalGate Proposals { get; }
 
     public ProposerFactory ProposerFactory { get; }
 

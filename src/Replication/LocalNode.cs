@@ -85,7 +85,7 @@ internal sealed class LocalNode(
     private PeerReply.Unreachable? RefusalOf(PeerRequest request) => request switch
     {
         _ when range.ProblemOf(request) is { } problem => new(problem),
-        PeerRequest.Ping or PeerRequest.News or PeerRequest.Forward => null,
+        PeerRequest.Ping or PeerRequest.News or PeerRequest.Forward or PeerRequest.ForwardMany => null,
         // A disk without a vote may have lost promises, so it must not be part of any majority (rule R36).
         _ when !voters.HasVote => NoVote,
         PeerRequest.Protocol { Request: Request.PrepareShare } when !background.CatchUp.IsCurrent => CatchingUp,

@@ -33,10 +33,13 @@ internal sealed class NodeOperations
             services.Role, services.Replicas, services.Terms, services.Clock, services.Pauses, services.Refusals);
         Retries = services.NewRetryGuard(proposers);
 
+        var bulk = new BulkChanges(keys, new(
+            services.Replicas, services.Clock, services.Proposals, services.Waiting, services.OwnShare, proposers.Cache,
+            replica, services.RetryDates, services.Rounds));
         OwnerClient = new(
-            services.Role, services.Replicas, services.Clock, services.Refusals, services.OwnShare, owners, keys, links,
-            new(replica), replica.Rows);
-        OwnerServer = new(services.Self, services.Clock, services.StoreTime, services.Refusals, keys);
+            services.Role, services.Replicas, services.Clock, services.Refusals, services.OwnShare, owners, keys, bulk,
+            links, new(replica), replica.Rows);
+        OwnerServer = new(services.Self, services.Clock, services.StoreTime, services.Refusals, keys, bulk);
         Dispatcher = new(
             services.Role, services.Replicas, services.Terms, services.Clock, services.StoreTime, services.RetryDates,
             services.EarlierAttempts, owners, OwnerClient, Retries);

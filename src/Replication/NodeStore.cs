@@ -119,6 +119,26 @@ internal sealed class NodeStore : INodeStore
         }
     }
 
+    public async ValueTask<Outcome?[]> ChangeManyAsync(IReadOnlyList<(Key Key, Change Change)> all, Arrival arrival)
+    {
+        var start = Metrics?.Start() ?? 0;
+        _gate.Enter();
+        try
+        {
+            if (DeadlineBy(arrival.Deadline) is not { } end || RefusalOfWrite(end) is not null)
+                return new Outcome?[all.Count];
+            var outcomes = await _parts.Dispatcher.RunManyAsync(all, end);
+            foreach (var ((_, change), outcome) in all.Zip(outcomes))
+                if (outcome is not null)
+                    Metrics?.Changed(change, outcome, start);
+            return outcomes;
+        }
+        finally
+        {
+            _gate.Leave();
+        }
+    }
+
     public async ValueTask NoteRetriesAsync(
         IEnumerable<Change> changes, Arrival arrival, CancellationToken cancellationToken)
     {

@@ -126,6 +126,16 @@ public sealed class ThemeTests
         Demand(claims > 8 * seeds, $"{claims} first accepts without a prepare were stored");
     }
 
+    /// <remarks>Rule R210.</remarks>
+    [SkippableTheory, Trait("Part", "new-keys")]
+    [InlineData("bulk", 6), InlineData("bulk-changes", 4)]
+    public void Bulk_writes_are_linearizable(string theme, int seeds)
+    {
+        var commits = 0;
+        Search.OfHosts(world => commits += world.BulkCommits).Run(theme, seeds, inLongRuns: 300);
+        Demand(commits > seeds, $"{commits} changes were committed in bulk");
+    }
+
     /// <remarks>Rules R79 to R85.</remarks>
     [SkippableTheory, Trait("Part", "backups")]
     [InlineData("backups", 3), InlineData("cleared-backups", 6), InlineData("transaction-backups", 2)]

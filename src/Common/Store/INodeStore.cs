@@ -11,6 +11,14 @@ internal interface INodeStore : IKeyValueStore
     ValueTask<Outcome> ChangeAsync(Key key, Change change, Arrival arrival, CancellationToken cancellationToken);
 
     /// <summary>
+    /// Applies those changes that can share a round (rule R210). The changes are first attempts without receipts, of
+    /// different keys; there are at most <see cref="Limits.PageKeys"/> of them, and 1 MiB.
+    /// </summary>
+    /// <returns>The outcomes, in order; null for a change that was not applied, and must be sent alone.</returns>
+    ValueTask<Outcome?[]> ChangeManyAsync(IReadOnlyList<(Key Key, Change Change)> all, Arrival arrival) =>
+        new(new Outcome?[all.Count]);
+
+    /// <summary>
     /// Records all retried changes of a batch in the retry log with one write, instead of one each (rule R104). This is
     /// only an optimization: a retry that is left out is recorded when it runs.
     /// </summary>

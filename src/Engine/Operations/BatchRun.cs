@@ -30,16 +30,31 @@ internal sealed class BatchRun(StoreEngine engine, Caller caller, Func<Value, lo
         if (operations.Where(IsRetry).ToList() is { Count: > 1 } retries)
             await engine.Store.NoteRetriesAsync(
                 retries.Select(retry => Prepared(retry.Change!)), caller.Arrival, cancellation);
-        return await (isBulk ? engine.Admission.InBulkAsync(ScheduleAsync) : ScheduleAsync(BatchSchedule.Concurrent));
+        return await (isBulk
+            ? engine.Admission.InBulkAsync(InBulkAsync)
+            : ScheduleAsync(operations, Within, BatchSchedule.Concurrent));
 
-        Task<OperationResult[]> ScheduleAsync(int concurrent) => BatchSchedule.RunAsync(
-            operations, operation => operation.Key, Within, engine.Time,
-            (operation, _, stop) => Forbidden(operation) is { } refusal ? new(new OperationResult(refusal))
-                : engine.Admission.IsStopping ? new(new OperationResult(new Refusal.NotBegun()))
-                : operation.Change is { } change ? ChangeAsync(operation.Key, Prepared(change), stop)
-                : ReadAsync(operation.Key, stop),
-            operation => new OperationResult(Forbidden(operation) ?? new Refusal.NotBegun()), cancellation,
-            concurrent);
+        async Task<OperationResult[]> InBulkAsync(int concurrent)
+        {
+            var start = engine.Time.GetTimestamp();
+            var written = await BulkWrites.RunAsync(
+                engine, caller, [.. operations.Select(ForBulk)], concurrent, Within, cancellation);
+            var left = await ScheduleAsync(
+                [.. operations.Where((_, i) => written[i] is null)], Within - engine.Time.GetElapsedTime(start),
+                concurrent);
+            var next = 0;
+            return Array.ConvertAll(written, outcome => outcome is null ? left[next++] : new(null, Written: outcome));
+        }
+
+        Task<OperationResult[]> ScheduleAsync(IReadOnlyList<KeyOperation> some, TimeSpan within, int concurrent) =>
+            BatchSchedule.RunAsync(
+                some, operation => operation.Key, within, engine.Time,
+                (operation, _, stop) => Forbidden(operation) is { } refusal ? new(new OperationResult(refusal))
+                    : engine.Admission.IsStopping ? new(new OperationResult(new Refusal.NotBegun()))
+                    : operation.Change is { } change ? ChangeAsync(operation.Key, Prepared(change), stop)
+                    : ReadAsync(operation.Key, stop),
+                operation => new OperationResult(Forbidden(operation) ?? new Refusal.NotBegun()), cancellation,
+                concurrent);
 
         // Retries in a large batch are marked as bulk, so that they cannot use the part of the retry log that is
         // reserved for single requests.
@@ -47,6 +62,19 @@ internal sealed class BatchRun(StoreEngine engine, Caller caller, Func<Value, lo
         {
             Options = isBulk || (isLarge && change.RepeatAge != TimeSpan.Zero) ? ChangeOptions.Bulk : change.Options,
         };
+    }
+
+    /// <summary>The operation as <see cref="BulkWrites"/> needs it; without a change that must run alone.</summary>
+    private KeyOperation ForBulk(KeyOperation operation)
+    {
+        var (key, change) = (operation.Key, operation.Change!);
+        if (change.Operation.Returns == Returns.Value || engine.RefusalOf(caller, key, change) is not null)
+            return new(key, null);
+        return new(key, change with
+        {
+            Id = change.Id == default ? engine.Ids.Next() : change.Id,
+            Options = ChangeOptions.Bulk,
+        });
     }
 
     private bool IsRetry(KeyOperation operation) =>

@@ -31,14 +31,33 @@ internal sealed class RestoreRun(StoreEngine engine, Caller caller, Idempotency 
         if (idempotency.Age != TimeSpan.Zero)
             await engine.Store.NoteRetriesAsync(
                 entries.Select(entry => Creation(entry.AsRestored() ?? entry)), caller.Arrival, cancellation);
-        var outcomes = await engine.Admission.InBulkAsync(concurrent => BatchSchedule.RunAsync(
-            entries, entry => entry.Key, EngineLimits.BatchTime, engine.Time,
-            (entry, _, stop) => entry.IsLockClaim ? ReserveAsync(entry, stop) : RestoreAsync(entry, stop),
-            _ => Fail(new Outcome.Unknown("The request took too long.")), cancellation, concurrent));
+        var outcomes = await engine.Admission.InBulkAsync(concurrent => RunAsync(entries, concurrent, cancellation));
         return new Restored(
             Count(Fate.Created), Count(Fate.Existing), Count(Fate.Expired), Count(Fate.Lock), _failure);
 
         int Count(Fate wanted) => outcomes.Count(outcome => outcome == wanted);
+    }
+
+    /// <returns>The fate of each entry, in any order.</returns>
+    private async Task<Fate[]> RunAsync(
+        IReadOnlyList<BackupItem.Entry> entries, int concurrent, CancellationToken cancellation)
+    {
+        var start = engine.Time.GetTimestamp();
+        var now = engine.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        KeyOperation[] plain =
+            [.. entries.Select(entry => new KeyOperation(entry.Key, IsPlain(entry) ? Creation(entry) : null))];
+        var written = await BulkWrites.RunAsync(
+            engine, caller, plain, concurrent, EngineLimits.BatchTime, cancellation);
+        Fate[] fates = [.. written.OfType<Outcome>().Select(FateOf)];
+        var left = await BatchSchedule.RunAsync<BackupItem.Entry, Fate>(
+            [.. entries.Where((_, i) => written[i] is null)], entry => entry.Key,
+            EngineLimits.BatchTime - engine.Time.GetElapsedTime(start), engine.Time,
+            (entry, _, stop) => entry.IsLockClaim ? ReserveAsync(entry, stop) : RestoreAsync(entry, stop),
+            _ => Fail(new Outcome.Unknown("The request took too long.")), cancellation, concurrent);
+        return [.. fates, .. left];
+
+        bool IsPlain(BackupItem.Entry entry) =>
+            entry is { IsLockClaim: false, IsDeleted: false } && (entry.ExpiresAt == 0 || entry.ExpiresAt > now);
     }
 
     private Change Creation(BackupItem.Entry entry) => idempotency.Identify(

@@ -31,24 +31,8 @@ internal sealed class KeyOperations(
     public async Task<Outcome> ChangeAsync(
         Key key, Change change, Deadline deadline, Fence? fence = null, bool bypassesOwner = false)
     {
-        // The entry records this time with the change's id, and retries are judged by it. It comes from a majority,
-        // because one slow clock would make the change look older than its own first attempt (rule R60).
-        if (await clockWait.UntilKnownAsync(deadline) is not { } now)
-            return refusals.MostSpecific(Refusals.ClocksUnknown);
-        agreement.NoteStamp(fence?.Mark.Milliseconds ?? 0, now);
-        change = change.ExpiringFrom(new(now));
-        ChangeAttempt stamped = new(change) { LastSentBy = new(now), Fence = fence, BypassesOwner = bypassesOwner };
-
-        // Without the current policy, the change could discard a value that the history must keep (rule R132).
-        if (await policyReader.WithPolicyAsync(key, stamped, deadline) is not { } attempt)
-            return refusals.Unanswered;
-
-        // An unfinished restore would keep this change in place of the saved value (rule R176).
-        if (!change.Options.IsRestore && policyReader.Last.Restores.RefusalOfWrite(key) is { } restoring)
-            return restoring;
-
-        var began = storeTime.Median.Earliest;
-        (attempt, var result) = await retries.CheckAsync(key, attempt, deadline);
+        var (attempt, result) = await PrepareAsync(key, change, deadline, fence, bypassesOwner);
+        var began = attempt.ProposedAt.Milliseconds;
         while (result is null)
         {
             // Expiry is judged by the earliest possible time, so that a fast clock ends no value early (rule R19). That
@@ -62,6 +46,28 @@ internal sealed class KeyOperations(
                 (attempt, result) = await retries.ReviewAsync(key, attempt, proposed, deadline);
         }
         return result;
+    }
+
+    /// <summary>Adds the time and the history policy to a change, and has <see cref="RetryGuard"/> check it.</summary>
+    internal async ValueTask<RetryGuard.Verdict> PrepareAsync(
+        Key key, Change change, Deadline deadline, Fence? fence, bool bypassesOwner = false)
+    {
+        // The entry records this time with the change's id, and retries are judged by it. It comes from a majority,
+        // because one slow clock would make the change look older than its own first attempt (rule R60).
+        if (await clockWait.UntilKnownAsync(deadline) is not { } now)
+            return new(new(change), refusals.MostSpecific(Refusals.ClocksUnknown));
+        agreement.NoteStamp(fence?.Mark.Milliseconds ?? 0, now);
+        change = change.ExpiringFrom(new(now));
+        ChangeAttempt stamped = new(change) { LastSentBy = new(now), Fence = fence, BypassesOwner = bypassesOwner };
+
+        // Without the current policy, the change could discard a value that the history must keep (rule R132).
+        if (await policyReader.WithPolicyAsync(key, stamped, deadline) is not { } attempt)
+            return new(stamped, refusals.Unanswered);
+
+        // An unfinished restore would keep this change in place of the saved value (rule R176).
+        if (!change.Options.IsRestore && policyReader.Last.Restores.RefusalOfWrite(key) is { } restoring)
+            return new(attempt, restoring);
+        return await retries.CheckAsync(key, attempt with { ProposedAt = new(storeTime.Median.Earliest) }, deadline);
     }
 
     /// <summary>

@@ -23,7 +23,7 @@ internal static class NonVoterRequests
 
         // Client requests, which the voter decides by its own state. An emptied node asks for its own replacement.
         PeerRequest.Forward or PeerRequest.ForwardStep { Step: null or LockStep.Purge } => true,
-        PeerRequest.Next or PeerRequest.Message or PeerRequest.ChangeVoters => true,
+        PeerRequest.ForwardMany or PeerRequest.Next or PeerRequest.Message or PeerRequest.ChangeVoters => true,
         _ => false,
     };
 }

@@ -22,7 +22,7 @@ internal sealed class ProposalGate(INodeState role, Refusals refusals, PauseDete
     public ProposalGate For(ReplicaSet replicas) => new(role, new(role, replicas), pauses, waiting);
 
     /// <summary>Why the call must not be proposed; null if it may be.</summary>
-    public Outcome? RefusalOf(Key key, ProposerCall call)
+    public Outcome? RefusalOf(Key key, Proposal call)
     {
         if (refusals.NoVote is { } noVote) return noVote;
 

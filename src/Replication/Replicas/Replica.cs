@@ -181,6 +181,28 @@ internal sealed class Replica : IDisposable
         if (AnswerOrEnqueue(request, configuration, receiver, isCopy) is { } answer) receiver.Receive(Node, answer);
     }
 
+    /// <summary>
+    /// Handles accepts as <see cref="Handle(Request, long, Action{Reply})"/> does, but queues them together so that
+    /// they share a commit. Replies once, when the last of them has its reply.
+    /// </summary>
+    internal void HandleAll(IReadOnlyList<Request.Accept> accepts, long configuration, Action<Reply[]> reply)
+    {
+        var replies = new Reply[accepts.Count];
+        var left = replies.Length;
+        Requests += left;
+        ReplicaWork[] all =
+        [
+            .. accepts.Select((accept, i) => new ReplicaWork(accept, configuration, new ReplyCallback(answer =>
+            {
+                replies[i] = answer;
+                if (Interlocked.Decrement(ref left) == 0) reply(replies);
+            }), null)),
+        ];
+        if (all.Length > 0 && !HasFailed && _queue.TryAddAll(all)) return;
+        Array.Fill(replies, HasFailed ? Stopped : QueueFull);
+        reply(replies);
+    }
+
     /// <summary>Lets a callback add data to the next commit. The callback runs on the writer thread.</summary>
     /// <returns>
     /// Completes when the commit is on disk. Fails with an IOException if the queue is full, the replica has stopped,

@@ -42,7 +42,7 @@ internal static class ReplicaRequestHandler
 
     private static bool MayReadDisk(Replica replica, PeerRequest request) => request switch
     {
-        PeerRequest.Protocol or PeerRequest.Recall or PeerRequest.Renew => false,
+        PeerRequest.Protocol or PeerRequest.Accepts or PeerRequest.Recall or PeerRequest.Renew => false,
         // A transaction that reads a few keys in memory must not queue behind listings.
         PeerRequest.Ballots { Keys: { Count: <= FewKeys } keys } => keys.Any(replica.Rows.IsCold),
         _ => true,
@@ -54,6 +54,10 @@ internal static class ReplicaRequestHandler
         {
             case PeerRequest.Protocol m:
                 Answer(replica, m, new ReplyCallback(answer => reply(PeerReply.From(answer))));
+                break;
+            case PeerRequest.Accepts m:
+                replica.Served += m.All.Count;
+                replica.HandleAll(m.All, m.ConfigurationEpoch, replies => reply(new PeerReply.Accepts(replies)));
                 break;
             case PeerRequest.Recall m:
                 reply(new PeerReply.Recalled(replica.DroppedIds.Recall(m.Query)));

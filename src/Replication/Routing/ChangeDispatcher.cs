@@ -72,6 +72,42 @@ internal sealed class ChangeDispatcher(
         }
     }
 
+    /// <summary>
+    /// Dispatches first attempts of changes of different keys once, with one message to each owner (rule R210).
+    /// </summary>
+    /// <returns>The outcomes, in the same order; null for a change that was not applied, and never will be.</returns>
+    public async Task<Outcome?[]> RunManyAsync(IReadOnlyList<(Key Key, Change Change)> all, Deadline deadline)
+    {
+        var outcomes = new Outcome?[all.Count];
+        var sentAt = clock.Now;
+        var fence = NewFence(terms.Epoch);
+        await Task.WhenAll(Enumerable.Range(0, all.Count)
+            .Where(i => all[i] is { Change.IsRetry: false, Key.IsClusterMetadata: false })
+            .GroupBy(i => owners.OwnerOf(all[i].Key))
+            .Select(own => DispatchAsync(own.Key, [.. own])));
+        return outcomes;
+
+        Fence FenceOf(Key key) => fence with { Epoch = ClearEpochs.Of(key, fence.Epoch) };
+
+        async Task DispatchAsync(NodeId owner, int[] own)
+        {
+            var dispatches = Array.ConvertAll(own, i => (all[i].Key, new Dispatch(all[i].Change, FenceOf(all[i].Key))));
+            var results = await ownerClient.ChangeManyAsync(owner, dispatches, deadline);
+            foreach (var (i, result) in own.Zip(results)) outcomes[i] = result;
+            await Task.WhenAll(own.Where(i => outcomes[i] is Outcome.Unknown).Select(i => ResolveAsync(owner, i)));
+        }
+
+        // The change may have been applied, or may still be. Only a fence report proves that it can be sent again.
+        async Task ResolveAsync(NodeId owner, int i)
+        {
+            var (key, change) = all[i];
+            var unknown = (Outcome.Unknown)outcomes[i]!;
+            var failed = clock.IsPast(deadline) && unknown.Cause == Cause.OwnerSilent ? NodeSet.Of(owner) : default;
+            var (found, _) = await CloseFenceAsync(new(key, change, FenceOf(key), sentAt, unknown), failed, deadline);
+            outcomes[i] = found is Outcome.Fenced ? null : found;
+        }
+    }
+
     private Fence NewFence(long epoch) =>
         new(Volatile.Read(ref _counter) + Reach, epoch, new(Math.Max(1, storeTime.Median.Earliest)));
 

@@ -17,7 +17,7 @@ namespace OrleansKv.Replication.Routing;
 /// </summary>
 internal sealed class OwnerClient(
     INodeState role, ReplicaSet replicas, OperationClock clock, Refusals refusals, OwnShare ownShare, KeyOwners owners,
-    KeyOperations operations, PeerLinks links, SoleWriters writers, RowFetcher rows)
+    KeyOperations operations, BulkChanges bulk, PeerLinks links, SoleWriters writers, RowFetcher rows)
 {
     /// <summary>
     /// How long after the deadline to keep waiting for the owner, because a late response is better than a timeout.
@@ -38,6 +38,20 @@ internal sealed class OwnerClient(
         return rows.IsCold(key)
             ? FetchAndChangeAsync(owner, key, dispatch, deadline)
             : ChangeHereOrAtAsync(owner, key, dispatch, deadline);
+    }
+
+    /// <summary>Sends changes of different keys to their owner in one message (rule R210).</summary>
+    /// <returns>The outcomes, in the same order; null for a change that was not proposed, and never will be.</returns>
+    public async Task<IReadOnlyList<Outcome?>> ChangeManyAsync(
+        NodeId owner, IReadOnlyList<(Key, Dispatch)> all, Deadline deadline)
+    {
+        if (owner == replicas.Self) return await bulk.RunAsync(all, deadline);
+        return await SendAsync(owner, new PeerRequest.ForwardMany(all, 0), deadline).OffScheduler() switch
+        {
+            null => new Outcome?[all.Count],
+            PeerReply.WrittenMany written when written.All.Count == all.Count => written.All,
+            _ => [.. Enumerable.Repeat(Silent(owner), all.Count)],
+        };
     }
 
     /// <summary>

@@ -13,7 +13,8 @@ namespace OrleansKv.Replication.Routing;
 /// owner: such disagreements are brief, and a second hop would not help.
 /// </summary>
 internal sealed class OwnerServer(
-    NodeId self, OperationClock clock, StoreTime storeTime, Refusals refusals, KeyOperations operations)
+    NodeId self, OperationClock clock, StoreTime storeTime, Refusals refusals, KeyOperations operations,
+    BulkChanges bulk)
 {
     /// <summary>Milliseconds by which two clocks may drift apart between two pings.</summary>
     private const int PingDrift = 500;
@@ -32,12 +33,14 @@ internal sealed class OwnerServer(
             {
                 _ when refusals.NoVote is { } noVote => Refusal(request, noVote),
                 (_, null) => Refusal(request, Refusals.TooLate),
-                (PeerRequest.Forward { Request: { } forwarded }, { } deadline) =>
-                    new PeerReply.Written(await operations.RunAsync(request.Key, forwarded, deadline)),
-                (PeerRequest.ForwardStep { Step: var step }, { } deadline) =>
-                    Stepped(step, await operations.TryStepAsync(request.Key, step, deadline)),
-                (_, { } deadline) =>
-                    new PeerReply.ReadDone(await operations.ReadByProposingAsync(request.Key, deadline)),
+                (PeerRequest.Forward { Request: { } forwarded, Key: var key }, { } deadline) =>
+                    new PeerReply.Written(await operations.RunAsync(key, forwarded, deadline)),
+                (PeerRequest.ForwardMany many, { } deadline) =>
+                    new PeerReply.WrittenMany(await bulk.RunAsync(many.All, deadline)),
+                (PeerRequest.ForwardStep { Step: var step, Key: var key }, { } deadline) =>
+                    Stepped(step, await operations.TryStepAsync(key, step, deadline)),
+                (_, { } deadline) => new PeerReply.ReadDone(
+                    await operations.ReadByProposingAsync(((PeerRequest.Forward)request).Key, deadline)),
             };
         }
         catch (Exception e) when (e is not OutOfMemoryException)
@@ -54,6 +57,7 @@ internal sealed class OwnerServer(
     {
         PeerRequest.Forward { Request: null } => new PeerReply.ReadDone(new ReadResult.Unavailable(why.Reason)),
         PeerRequest.Forward => new PeerReply.Written(why),
+        PeerRequest.ForwardMany many => new PeerReply.WrittenMany(new Outcome?[many.All.Count]),
         _ => new PeerReply.Stepped(why, null),
     };
 }

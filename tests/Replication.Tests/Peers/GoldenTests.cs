@@ -124,6 +124,11 @@ public sealed class GoldenTests
             "32" + KeyHex + "02" + "0205AC02" + "01" + "00" + "00" + "00010207" + TimeHex
         },
         { new PeerRequest.GrainRead(new(Name, 1, Second)), "3C" + "04" + "01" + KeyHex + BallotHex },
+        {
+            new PeerRequest.Accepts([new(Name, 3, Second, new(3, 7, Some, 0, 7, []))]),
+            "3D" + "01" + "02" + "03" + KeyHex + BallotHex + "03070007" + "01" + ValueHex + "00"
+        },
+        { new PeerRequest.ForwardMany([], 300), "3E" + "AC02" + "00" },
         { new PeerRequest.Wound(new(B, 5, 300)), "33" + "0205AC02" },
         {
             new PeerRequest.Recall(new(Name, Id, 0xdeadbeef, new(Time), new(300, new(5)))),
@@ -168,6 +173,8 @@ public sealed class GoldenTests
             new PeerReply.GrainAnswer(new Reply.StaleEpoch(2), new(Second, new(3, 7, Some, 0, 7, []))),
             "3C" + "0502" + BallotHex + "01" + "03070007" + "01" + ValueHex + "00"
         },
+        { new PeerReply.Accepts([Reply.Acceptance.Instance, new Reply.StaleEpoch(2)]), "3D" + "02" + "02" + "0502" },
+        { new PeerReply.WrittenMany([null, null]), "3E" + "02" + "00" + "00" },
         { new PeerReply.Pong(Status with { ActiveSilos = new(6) }), "02" + StatusHex[..^2] + "05" + "06000000" },
         { new PeerReply.Pong(Status with { Reconciled = Second }), "02" + StatusHex[..^2] + "21" + BallotHex },
         {

@@ -53,7 +53,7 @@ internal static class ModelMutants
         Seen("an increment replaces the expiry", "leases",
             new Edit(typeof(ChangeRules), "Increment", "KeptExpiry(change, entry)", "change.Expiry")),
         Seen("a time to live is a second too long", "leases", new Edit(
-            typeof(KeyOperations), "ChangeAsync", "ExpiringFrom(new(now))", "ExpiringFrom(new(now + 1000))")),
+            typeof(KeyOperations), "PrepareAsync", "ExpiringFrom(new(now))", "ExpiringFrom(new(now + 1000))")),
         Seen("a read expires a value early", "leases",
             new Edit(typeof(StoreTime), "IsDue", "Median.Earliest", "Median.Earliest + 200")),
         Seen("a read shows an overdue value", "stranded", new Edit(
@@ -75,7 +75,7 @@ internal static class ModelMutants
             "new(entry.Value, !change.Expiry.IsNone && entry.ExpiresAt > change.Expiry.Milliseconds"
             + " ? new(entry.ExpiresAt) : change.Expiry,")),
         Seen("a retry loses its time to live", "overdue", new Edit(
-            typeof(KeyOperations), "ChangeAsync", "change.ExpiringFrom",
+            typeof(KeyOperations), "PrepareAsync", "change.ExpiringFrom",
             "(change.IsRetry ? change with { TimeToLive = default } : change).ExpiringFrom")),
         Seen("a forwarded change loses its time of expiry", "leases",
             new Edit(typeof(ChangeCodec), "Write", "change.Expiry.Milliseconds", "0")),

@@ -19,6 +19,7 @@ internal static class ReplicationMutants
             .Concat(TransactionMutants.BySeeds)
             .Concat(SnapshotMutants.All)
             .Select(mutant => mutant with { Check = typeof(Shells.ShellRun).FullName! }),
+        .. BulkMutants.All,
         .. FloorMutants.All, .. ShareMutants.OfHosts, .. DigestMutants.All, .. UpgradeMutants.All,
         .. TransactionMutants.ByScenarios, .. DiskMutants.ByScenarios,
         .. VoterChangeMutants.All, .. RecoveryMutants.All,

@@ -12,7 +12,7 @@ internal static class RestoreMutants
     public static IEnumerable<Mutant> All =>
     [
         Wrong("a change ignores an unfinished restore", "AnUnfinishedRestoreBlocksEveryNode",
-            new(typeof(KeyOperations), "ChangeAsync", "!change.Options.IsRestore", "change.Options.IsRestore")),
+            new(typeof(KeyOperations), "PrepareAsync", "!change.Options.IsRestore", "change.Options.IsRestore")),
         Wrong("a history policy ends an unfinished restore", "AnUnfinishedRestoreBlocksEveryNode",
             new(typeof(PolicyEdits), "WithoutFutureTimes", "WithRestores(table.Restores)",
                 "WithRestores(table.Policies.Count > 0 ? RestoreState.Empty : table.Restores)")),

@@ -155,6 +155,9 @@ internal sealed record ShellPlan(int Seed)
 
     /// <summary>Mean time between two changes of a silo's view, in which it may also fail; 0: all see all.</summary>
     public long ViewEvery { get; init; }
+
+    /// <summary>The share of writes that change several keys in one bulk call (rule R210).</summary>
+    public double Bulk { get; init; }
     public double Retry { get; init; }
     public double Hedge { get; init; }
     public double Impostor { get; init; }

@@ -70,6 +70,8 @@ internal static class ShellThemes
             ["damaged"] = Damaged,
             ["new-keys"] = NewKeys,
             ["new-keys-replaced"] = plan => NewKeys(plan) with { Replacements = 3, GoesBackward = false },
+            ["bulk"] = plan => NewKeys(plan) with { Bulk = 0.5, Keys = 12, ThinkTime = 100, GrainFails = 0.1 },
+            ["bulk-changes"] = plan => Changing(NewKeys(plan)) with { Bulk = 0.5, Keys = 12, OperationsPerClient = 20 },
             ["changes"] = Changes,
             ["new-keys-changes"] = plan => Changing(NewKeys(plan)),
             ["slow-feed"] = WatchThemes.SlowFeed,

@@ -116,6 +116,9 @@ internal sealed class ShellWorld : SimulatedWorld
     /// <summary>The value in place once all voters agree; null: there is none.</summary>
     public Entry? Chosen(Key key) => Nodes.First(node => node.IsVoter).Disk.Shows(key).Item2;
 
+    /// <summary>The number of changes that clients saw committed by a bulk call.</summary>
+    public int BulkCommits { get; set; }
+
     /// <summary>Where the key's grain is.</summary>
     public ShellNode OwnerOf(Key key) => Node(Rendezvous.Owner(key.Text, Voters.ToArray())!.Value);
 

@@ -42,4 +42,6 @@ internal enum MessageKind : byte
     Wound = 51,
     Message = 56,
     GrainRead = 60,
+    Accepts = 61,
+    ForwardedChanges = 62,
 }

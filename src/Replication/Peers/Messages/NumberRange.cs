@@ -44,7 +44,10 @@ internal sealed class NumberRange(NodeId node, TimeProvider time, ILogger log)
     {
         PeerRequest.Protocol m => ProblemOf(m.Request),
         PeerRequest.GrainRead m => ProblemOf(m.Read),
-        PeerRequest.Forward m => ProblemOf(m),
+        PeerRequest.Accepts m => m.All.Select(ProblemOf).FirstOrDefault(problem => problem is not null),
+        PeerRequest.Forward m => Check("deadline", m.Deadline, LastTime) ?? ProblemOf(m.Request),
+        PeerRequest.ForwardMany m => Check("deadline", m.Deadline, LastTime)
+            ?? m.All.Select(one => ProblemOf(one.Dispatch)).FirstOrDefault(problem => problem is not null),
         PeerRequest.ForwardStep m => Check("deadline", m.Deadline, LastTime)
             ?? Check("expiry", (m.Step as LockStep.Release)?.Write?.ExpiresAt ?? 0, LastTime)
             ?? ProblemOf((m.Step as LockStep.Take)?.Lock),
@@ -62,6 +65,7 @@ internal sealed class NumberRange(NodeId node, TimeProvider time, ILogger log)
     private string? ProblemOf(PeerReply reply) => reply switch
     {
         PeerReply.Protocol m => ProblemOf(m.Reply),
+        PeerReply.Accepts m => m.All.Select(ProblemOf).FirstOrDefault(problem => problem is not null),
         PeerReply.GrainAnswer m => ProblemOf(m.Seen) ?? ProblemOf(m.Chosen?.Entry),
         PeerReply.Pong m => ProblemOf(m.Status),
         PeerReply.Changes m => m.Keys.Select(changed =>
@@ -101,10 +105,9 @@ internal sealed class NumberRange(NodeId node, TimeProvider time, ILogger log)
         _ => null,
     };
 
-    private string? ProblemOf(PeerRequest.Forward forward) =>
-        Check("deadline", forward.Deadline, LastTime)
-        ?? Check("expiry", (forward.Request as Dispatch)?.Change.Expiry.Milliseconds ?? 0, LastTime)
-        ?? ProblemOf(forward.Request?.Fence);
+    private string? ProblemOf(IForwardable? forwarded) =>
+        Check("expiry", (forwarded as Dispatch)?.Change.Expiry.Milliseconds ?? 0, LastTime)
+        ?? ProblemOf(forwarded?.Fence);
 
     private string? ProblemOf(Fence? fence) =>
         fence is null ? null : Counter(fence.Counter) ?? Check("time", fence.Mark.Milliseconds, LastTime);

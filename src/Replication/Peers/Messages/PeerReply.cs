@@ -180,6 +180,12 @@ internal abstract record PeerReply
     /// <summary>The result of a forwarded change.</summary>
     public sealed record Written(Outcome Result) : PeerReply;
 
+    /// <summary>The results of forwarded changes, in order; null for one that the owner has not proposed.</summary>
+    internal sealed record WrittenMany(IReadOnlyList<Outcome?> All) : PeerReply;
+
+    /// <summary>A replica's replies to the accepts of a bulk round, in order.</summary>
+    internal sealed record Accepts(IReadOnlyList<Reply> All) : PeerReply;
+
     /// <summary>The result of a forwarded read.</summary>
     public sealed record ReadDone(ReadResult Result) : PeerReply;
 

@@ -77,6 +77,14 @@ internal static class PeerReplyCodec
     {
         switch (reply)
         {
+            case PeerReply.Accepts m:
+                to.Byte((byte)Kind.Accepts);
+                BulkCodec.Write(to, m);
+                break;
+            case PeerReply.WrittenMany m:
+                to.Byte((byte)Kind.ForwardedChanges);
+                BulkCodec.Write(to, m);
+                break;
             case PeerReply.Scan m:
                 to.Byte((byte)Kind.Scan);
                 ListingCodec.Write(to, m.Keys);
@@ -188,6 +196,8 @@ internal static class PeerReplyCodec
             Kind.Digest => ComparisonCodec.ReadDigest(ref from),
             Kind.Copies => ComparisonCodec.ReadCopies(ref from),
             Kind.ForwardedChange => new PeerReply.Written(OutcomeCodec.ReadWrite(ref from)),
+            Kind.ForwardedChanges => BulkCodec.ReadOutcomes(ref from),
+            Kind.Accepts => BulkCodec.ReadReplies(ref from),
             Kind.ForwardedRead => new PeerReply.ReadDone(ReadResultCodec.Read(ref from)),
             Kind.Step => new PeerReply.Stepped(OutcomeCodec.ReadWrite(ref from), EntryCodec.ReadOptional(ref from)),
             Kind.Message => new PeerReply.Message(from.Bytes(Limits.FrameBytes).ToArray()),

@@ -32,6 +32,9 @@ internal abstract record PeerRequest
 
     public sealed record Protocol(Request Request) : PeerRequest(Counts.InConfiguration);
 
+    /// <summary>The accepts of many keys, which share a message, a commit and a reply (rule R210).</summary>
+    internal sealed record Accepts(IReadOnlyList<Request.Accept> All) : PeerRequest(Counts.InConfiguration);
+
     /// <summary>A get at the owner of its key, where the grain answers if it is active (rule R123).</summary>
     internal sealed record GrainRead(Request.Read Read) : PeerRequest(Counts.InConfiguration)
     {
@@ -211,15 +214,19 @@ internal abstract record PeerRequest
     /// <summary>Forwards an operation to the owner of its key.</summary>
     /// <param name="Request">The change to apply, or the lookup of its outcome; null for a linearizable read.</param>
     /// <param name="Deadline">Unix milliseconds on the clock of the receiver (rule R17).</param>
-    public sealed record Forward(Key Key, IForwardable? Request, long Deadline) : ForOwner(Key, Deadline);
+    public sealed record Forward(Key Key, IForwardable? Request, long Deadline) : ForOwner(Deadline);
+
+    /// <summary>Forwards changes of different keys to their owner, for one bulk round (rule R210).</summary>
+    internal sealed record ForwardMany(IReadOnlyList<(Key Key, Dispatch Dispatch)> All, long Deadline)
+        : ForOwner(Deadline);
 
     /// <summary>Forwards a step of a transaction to the owner of its key.</summary>
     /// <param name="Step">The step to apply to the key; null to read its chosen entry.</param>
-    public sealed record ForwardStep(Key Key, LockStep? Step, long Deadline) : ForOwner(Key, Deadline);
+    public sealed record ForwardStep(Key Key, LockStep? Step, long Deadline) : ForOwner(Deadline);
 
     /// <summary>An operation on its way to the owner of its key.</summary>
     /// <param name="Deadline">Unix milliseconds on the clock of the receiver (rule R17).</param>
-    public abstract record ForOwner(Key Key, long Deadline) : PeerRequest(Counts.Anywhere);
+    public abstract record ForOwner(long Deadline) : PeerRequest(Counts.Anywhere);
 
     /// <summary>
     /// Asks the node that runs a transaction to give way to an older one, as in wound-wait locking (rule R95).

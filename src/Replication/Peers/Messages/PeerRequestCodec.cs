@@ -82,6 +82,14 @@ internal static class PeerRequestCodec
     {
         switch (request)
         {
+            case PeerRequest.Accepts m:
+                to.Byte((byte)Kind.Accepts);
+                BulkCodec.Write(to, m);
+                break;
+            case PeerRequest.ForwardMany m:
+                to.Byte((byte)Kind.ForwardedChanges);
+                BulkCodec.Write(to, m);
+                break;
             case PeerRequest.Scan m:
                 to.Byte((byte)Kind.Scan);
                 to.Text(m.Prefix);
@@ -230,6 +238,8 @@ internal static class PeerRequestCodec
         Kind.News => new PeerRequest.News(from.Node(), StatusCodec.Read(ref from)),
         Kind.ForwardedRead => new PeerRequest.Forward(EntryCodec.ReadKey(ref from), null, from.Number()),
         Kind.ForwardedChange => ReadForwardedChange(ref from),
+        Kind.ForwardedChanges => BulkCodec.ReadForwarded(ref from),
+        Kind.Accepts => BulkCodec.ReadAccepts(ref from),
         Kind.Step =>
             new PeerRequest.ForwardStep(EntryCodec.ReadKey(ref from), LockCodec.ReadStep(ref from), from.Number()),
         Kind.Wound => new PeerRequest.Wound(LockCodec.ReadExecution(ref from)),

@@ -67,6 +67,7 @@ internal sealed class SimulatedMachine(ShellWorld world, ShellNode node, Process
         {
             if ((request, answer) is (PeerRequest.Protocol { Request: Request.Accept } asked, PeerReply.Protocol told))
                 answered(asked, told.Reply);
+            foreach (var (accept, vote) in WatchedAccepts.Of(request, answer)) answered(accept, vote);
             reply(answer);
         });
     }

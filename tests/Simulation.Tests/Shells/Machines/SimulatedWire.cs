@@ -169,7 +169,8 @@ internal sealed class WatchedIdentity(ShellWorld world, ShellNode node, Process 
     public void Answer(PeerRequest request, Action<PeerReply> reply)
     {
         var (dice, most) = (world.Dice, world.Plan.Timing.Operation / 3);
-        if (request is PeerRequest.Forward { Request: { } } && !world.IsCalm && dice.Chance(world.Plan.GrainFails))
+        if (request is PeerRequest.Forward { Request: { } } or PeerRequest.ForwardMany
+            && !world.IsCalm && dice.Chance(world.Plan.GrainFails))
         {
             process.Schedule(dice.Pick(0, dice.Around(most)), () => self.Answer(request, _ => { }));
             process.Schedule(dice.Pick(0, dice.Around(most)), () => reply(new PeerReply.Unreachable("It is lost.")));
@@ -190,6 +191,9 @@ internal sealed class WatchedIdentity(ShellWorld world, ShellNode node, Process 
                 world.Note(key, $"{node.Id} answers {question.Request}: {told.Reply}");
                 if (!process.IsOver) world.Witness.Answered(node, question, told.Reply);
             }
+            if (!process.IsOver)
+                foreach (var (accept, vote) in WatchedAccepts.Of(request, answer))
+                    world.Witness.Answered(node, accept, vote);
             if (delay > 0) process.Schedule(delay, () => reply(answer));
             else reply(answer);
         });

@@ -34,7 +34,14 @@ internal sealed class ShellClient(ShellWorld world, int number)
         if (world.Dice.Chance(world.Plan.Clear)) _ask.Clear(Anyone(), NewFloor(), _ => Start());
         else if (world.Dice.Chance(world.Plan.List)) _ask.List(Anyone(), Start);
         else if (world.Dice.Chance(world.Plan.Read)) Get(key);
+        else if (world.Dice.Chance(world.Plan.Bulk)) ChangeMany();
         else Try(key, NewChange(key), 3, world.Loop.Now);
+    }
+
+    private void ChangeMany()
+    {
+        var keys = world.Keys.Where(key => !key.IsSystem).OrderBy(_ => world.Dice.Random.Next()).Take(5);
+        _ask.ChangeMany(Anyone(), [.. keys.Select(key => (key, NewChange(key)))], Start);
     }
 
     private void Get(Key key) => _ask.Get(Anyone(), key, result =>

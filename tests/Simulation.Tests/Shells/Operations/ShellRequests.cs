@@ -43,6 +43,28 @@ internal sealed class ShellRequests(ShellWorld world)
         }
     }
 
+    /// <summary>Sends changes in bulk. One without an outcome must never take effect.</summary>
+    public void ChangeMany(ShellNode node, (Key Key, Change Change)[] all, Action then)
+    {
+        var attempts = Array.ConvertAll(all, one => world.History.Begin(one.Key, one.Change));
+        foreach (var (_, change) in all) world.Witness.Asked(change);
+        var call = new ShellCall<Outcome?[]>(
+            world, attempts[0], End, () => End([.. all.Select(_ => new Outcome.Unknown("No answer."))]));
+        call.Send(node, Patience(), null, host => host.Store.ChangeManyAsync(all, host.Arrive()).AsTask());
+
+        void End(Outcome?[] outcomes)
+        {
+            foreach (var (attempt, (key, change), outcome) in attempts.Zip(all, outcomes))
+            {
+                var told = outcome ?? new Outcome.NotApplied("It is left to a proposer.");
+                world.History.End(attempt, told);
+                if (told is Outcome.Committed) world.BulkCommits++;
+                else if (told is not Outcome.Unknown) world.Witness.Refused(key, change, told);
+            }
+            then();
+        }
+    }
+
     /// <param name="floor">Every revision after the clear is above it; 0: not raised.</param>
     public void Clear(ShellNode node, long floor, Action<Outcome> then)
     {
