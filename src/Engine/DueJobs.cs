@@ -78,6 +78,14 @@ internal sealed class DueJobs(StoreEngine engine, Caller caller, string queue)
         }
     }
 
+    /// <summary>
+    /// The filter for other queues' keys in a range of this queue. This queue counts as a sequence even before its
+    /// first push. Otherwise it would be a folder, as for a take, and would get the jobs of the queues below it.
+    /// </summary>
+    public static NestedSequences OthersIn(StoreEngine engine, Caller caller, string queue, ListQuery range) => new(
+        range, asked => engine.ListUncheckedAsync(caller, asked, CancellationToken.None),
+        prefix => prefix == queue ? new(true) : engine.IsSequenceAsync(caller, prefix, CancellationToken.None));
+
     private static Result<List<ListedKey>> Joined(Result<List<ListedKey>>[] parts, int count)
     {
         if (Array.Find(parts, part => part.Refusal is not null).Refusal is { } refusal) return refusal;
@@ -106,18 +114,7 @@ internal sealed class DueJobs(StoreEngine engine, Caller caller, string queue)
         return offered.Count > 0 ? offered : own;
     }
 
-    /// <summary>
-    /// Asks for the next key that belongs to no other queue. This queue counts as a sequence even before its first
-    /// push. Otherwise it would be a folder, as for a take, and its workers would get the jobs of the queues below it.
-    /// </summary>
-    private async Task<ListResult> OfferAsync(ListQuery next)
-    {
-        return await new NestedSequences(next, PageAsync, IsSequenceAsync).SkipAsync(await PageAsync(next));
-
-        ValueTask<ListResult> PageAsync(ListQuery asked) =>
-            engine.ListUncheckedAsync(caller, asked, CancellationToken.None);
-
-        ValueTask<bool> IsSequenceAsync(string prefix) =>
-            prefix == queue ? new(true) : engine.IsSequenceAsync(caller, prefix, CancellationToken.None);
-    }
+    /// <summary>Asks for the next key that belongs to no other queue.</summary>
+    private async Task<ListResult> OfferAsync(ListQuery next) => await OthersIn(engine, caller, queue, next)
+        .SkipAsync(await engine.ListUncheckedAsync(caller, next, CancellationToken.None));
 }

@@ -23,7 +23,7 @@ internal sealed class NestedSequences(
         if (offered.Keys is [var head] && SequenceKeys.PrefixOfHead(head.Key.Text) is not null
             && SequenceKeys.PrefixOfHead(query.Prefix) is null)
             return await SkipHeadsAsync();
-        if (offered.Keys is not [var first] || (QueueOf(first) ?? await OtherOfAsync(first)) is null) return offered;
+        if (offered.Keys is not [var first] || await IsJobAsync(first)) return offered;
         for (var rest = query with { Mode = ListMode.Keys, Limit = FirstPage }; ;)
         {
             var (page, other) = (await list(rest), (string?)null);
@@ -47,6 +47,10 @@ internal sealed class NestedSequences(
                     : rest with { Limit = Math.Min(4 * rest.Limit, Limits.PageKeys) };
         }
     }
+
+    /// <summary>Whether a worker may get this key, which is not the head of a sequence.</summary>
+    public async ValueTask<bool> IsJobAsync(ListedKey listed) =>
+        QueueOf(listed) is null && await OtherOfAsync(listed) is null;
 
     /// <summary>Finds the next key in a range that overlaps the sequence heads, by listing around them.</summary>
     private async ValueTask<ListResult> SkipHeadsAsync()

@@ -6,6 +6,7 @@ namespace OrleansKv.Client.Tests;
 public sealed class QueuePageTests
 {
     [Theory, InlineData("## Push, claim, acknowledge"), InlineData("## In a transaction")]
+    [InlineData("## Status and dead letters")]
     public void Every_sample_is_in_this_file(string section) => Assert.Empty(ManualPage.MissingFrom(
         "tests/Client.Tests/QueuePageTests.cs", ManualPage.Read("docs/queues.md").Section(section).Code("csharp")));
 
@@ -26,6 +27,20 @@ public sealed class QueuePageTests
         Assert.Equal(new(0, isSent ? 1 : 2, 0, 0, null), await store.GetQueueStatusAsync("mail/"));
 
         Task<bool> TrySendAsync(string mail) => Task.FromResult(isSent && mail == "welcome Ada");
+    }
+
+    [Fact]
+    public async Task A_dead_letter_is_retried()
+    {
+        await using var store = await InMemoryKeyValueClient.StartAsync();
+        await store.PushAsync("mail/", Value.FromText("welcome Ada"));
+        await store.NackAsync((await store.ClaimAsync("mail/", new() { MaxAttempts = 1 }))!.Receipt);
+        Assert.Null(await store.ClaimAsync("mail/"));
+
+        foreach (var dead in await store.ListDeadLettersAsync("mail/").ToListAsync())
+            await store.RetryDeadLetterAsync("mail/", dead.Id);
+
+        Assert.Equal(1, (await store.ClaimAsync("mail/"))?.Attempt);
     }
 
     [Fact]

@@ -58,12 +58,17 @@ public sealed class ClaimTests : IDisposable
         }
         await PutAsync("q/a");
         _watch.Tell(new(WatchKind.Put, "token", Key.From("q/a")));
-        Assert.Equal("q/a", (await waiting[0].Soon())!.Key);
+        var claimed = (await waiting[0].Soon())!;
+        Assert.Equal("q/a", claimed.Key);
 
         // At most the two listings before the sleep, the search that found the job, and the next one.
         Assert.InRange(_listings - before, 1, 11);
+
+        // Without this, the job's lease and the other claims' waits would end in the same step, in either order.
+        await _engine.ChangeJobAsync(
+            Anyone, new(JobAction.Ack, JobKey.FromReceipt(claimed.Receipt)!, TimeSpan.Zero), default);
         _time.Advance(5 * Minute);
-        Assert.Single(await Task.WhenAll(waiting).Soon(), job => job?.Attempt == 1);
+        Assert.Single(await Task.WhenAll(waiting).Soon(), job => job is not null);
     }
 
     [Fact]
@@ -108,6 +113,21 @@ public sealed class ClaimTests : IDisposable
         while ((await _engine.TakeAsync(Anyone, range, null, _ => 0, default)).OrThrow() is { Entry: { } entry })
             taken.Add(entry.Key.Text);
         Assert.Equal([SequenceKeys.KeyAt("q/", 39), "q/é"], taken.Order(StringComparer.Ordinal));
+    }
+
+    [Theory, InlineData("q/", "q/urgent/"), InlineData("q", "q/"), InlineData("q", "q2/")]
+    public async Task The_status_of_a_queue_without_a_push_yet_counts_no_job_of_another(string queue, string other)
+    {
+        foreach (var folder in Enum.GetValues<JobFolder>())
+            await PutAsync(new JobKey(other, folder, _engine.Now().Value, 1, 1, "x").Key.Text);
+        _time.Advance(Minute);
+        Assert.Equal(new(0, 0, 0, 0, null), (await _engine.QueueStatusAsync(Anyone, queue, default)).OrThrow());
+
+        await PushAsync(other);
+        await PutAsync(queue + "z");
+        var status = (await _engine.QueueStatusAsync(Anyone, queue, default)).OrThrow();
+        Assert.Equal(1, status.Due);
+        Assert.True(status.OldestDueAge < Minute, $"The age is {status.OldestDueAge}.");
     }
 
     [Fact]

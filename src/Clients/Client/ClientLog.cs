@@ -77,7 +77,7 @@ internal static partial class ClientLog
 
     [LoggerMessage(382, LogLevel.Warning, "Attempt {Attempt} of the job {Key} failed; the next is in {Seconds} s.")]
     public static partial void JobFailed(
-        this ILogger logger, string key, int attempt, int seconds, Exception exception);
+        this ILogger logger, string key, int attempt, double seconds, Exception exception);
 
     [LoggerMessage(383, LogLevel.Error, "Attempt {Attempt} of the job {Key} failed, so it becomes a dead letter.")]
     public static partial void JobDied(this ILogger logger, string key, int attempt, Exception exception);

@@ -8,14 +8,15 @@ internal static class QueueReports
     {
         var now = Begin(engine, caller, queue);
         if (now.Refusal is { } refusal) return refusal;
-        var ready = await RangesOfNewJobsAsync(engine, caller, queue, cancellation);
-        ListQuery[] due = [.. ready, Ended(JobFolder.Delayed), Ended(JobFolder.Claimed)];
+        var fresh = await CountNewJobsAsync(engine, caller, queue, cancellation);
+        if (fresh.Refusal is { } unlisted) return unlisted;
+        ListQuery[] due = [Ended(JobFolder.Delayed), Ended(JobFolder.Claimed)];
         ListQuery[][] states =
         [
             due, [Running(JobFolder.Delayed)], [Running(JobFolder.Claimed), Running(JobFolder.Dead)],
             [Ended(JobFolder.Dead)],
         ];
-        var counts = new long[states.Length];
+        long[] counts = [fresh.Value.Count, 0, 0, 0];
         foreach (var (i, ranges) in states.Index())
             foreach (var range in ranges)
             {
@@ -24,6 +25,7 @@ internal static class QueueReports
                 counts[i] += count.Value;
             }
         var oldest = now.Value.Milliseconds;
+        if (fresh.Value.Count > 0) due = [fresh.Value.Range, .. due];
         foreach (var range in counts[0] > 0 ? due : [])
         {
             var since = await DueSinceAsync(engine, caller, range, cancellation);
@@ -65,16 +67,40 @@ internal static class QueueReports
         page.Refusal ?? (page.Value.Error is { } error ? new Refusal.Unavailable(error) : null);
 
     /// <summary>
-    /// The ranges of the jobs that were never delayed or claimed. For a sequence, that is only its positions, because
-    /// a count cannot skip the sequences below it, as a claim does.
+    /// Counts the jobs that were never delayed or claimed. For a sequence, only its positions count, which needs no
+    /// list of keys. Any other prefix may contain other queues, whose keys are skipped as by a claim.
     /// </summary>
-    private static async ValueTask<ListQuery[]> RangesOfNewJobsAsync(
+    /// <returns>The number of jobs, and a range that begins with the first of them.</returns>
+    private static async ValueTask<Result<(long Count, ListQuery Range)>> CountNewJobsAsync(
         StoreEngine engine, Caller caller, string queue, CancellationToken cancellation)
     {
-        var (all, state) = (new ListQuery(queue, null, 1), JobKey.StateRangeOf(queue));
-        return await engine.IsSequenceAsync(caller, queue, cancellation)
-            ? [all with { From = SequenceKeys.KeyAt(queue, 0), To = SequenceKeys.KeyAt(queue, long.MaxValue) }]
-            : [all with { To = state.From }, all with { From = state.To }];
+        var all = new ListQuery(queue, null, Limits.PageKeys);
+        if (await engine.IsSequenceAsync(caller, queue, cancellation))
+        {
+            var range = all with { From = SequenceKeys.KeyAt(queue, 0), To = SequenceKeys.KeyAt(queue, long.MaxValue) };
+            var counted = await CountAsync(engine, caller, range, cancellation);
+            return counted.Refusal is { } uncounted ? uncounted : (counted.Value, range);
+        }
+        var nested = DueJobs.OthersIn(engine, caller, queue, all);
+        var (state, count, first) = (JobKey.StateRangeOf(queue), 0L, all);
+        foreach (var side in new[] { all with { To = state.From }, all with { From = state.To } })
+        {
+            var query = side;
+            do
+            {
+                var page = await engine.ListAsync(caller, query, cancellation);
+                if (RefusalOf(page) is { } refusal) return refusal;
+                foreach (var listed in page.Value.Keys)
+                {
+                    if (!await nested.IsJobAsync(listed)) continue;
+                    if (count == 0) first = side with { From = listed.Key.Text };
+                    count++;
+                }
+                query = query with { After = page.Value.Cursor };
+            }
+            while (query.After is not null);
+        }
+        return (count, first);
     }
 
     private static async ValueTask<Result<long>> CountAsync(

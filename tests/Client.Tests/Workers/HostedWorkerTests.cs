@@ -38,11 +38,12 @@ public sealed class HostedWorkerTests : IAsyncLifetime
         var order = new Order(7, "ada@example.com");
         for (var attempt = 1; attempt <= 2; attempt++)
         {
+            var mail = new SendMail(order.Email, "Thanks!");
             var placed = await store.TransactAsync(new Transaction()
                 .If($"orders/{order.Id}", Condition.Absent)
                 .Then(
-                    new BatchOperation.Set($"orders/{order.Id}", Value.FromJson(order)),
-                    new BatchOperation.Push("mail/", Value.FromJson(new SendMail(order.Email, "Thanks!")))));
+                    new BatchOperation.Set($"orders/{order.Id}", Value.FromJson(order, store.Json)),
+                    new BatchOperation.Push("mail/", Value.FromJson(mail, store.Json))));
             Assert.Equal(attempt == 1, placed.Succeeded);
             if (placed.Succeeded) Assert.Equal(SequenceKeys.KeyAt("mail/", 1), placed.GetPushedKey("mail/"));
         }

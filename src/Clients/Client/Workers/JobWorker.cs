@@ -145,7 +145,7 @@ internal sealed class JobWorker(
         else if (failure is not null)
         {
             delay = DelayAfter(job.Attempt);
-            log.JobFailed(job.Key, job.Attempt, (int)Math.Ceiling(delay.TotalSeconds), failure);
+            log.JobFailed(job.Key, job.Attempt, Math.Round(delay.TotalSeconds, 1), failure);
         }
         Func<Task> settle = wasCanceled || failure is not null
             ? () => client.NackAsync(job.Receipt, delay, CancellationToken.None)
