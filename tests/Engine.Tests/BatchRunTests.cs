@@ -40,6 +40,18 @@ public sealed class BatchRunTests
     }
 
     [Fact]
+    public async Task A_batch_whose_bulk_round_stalls_for_nothing_still_runs_its_changes()
+    {
+        var time = new FakeTimeProvider();
+        var store = new ScriptedStore { BeforeBulkIsDeclined = () => time.Advance(EngineLimits.BatchTime) };
+        using var engine = TestEngine.Over(store, time);
+        var put = Change.Set(default, Value.FromText("1"));
+        var results = await new BatchRun(engine, new(Grant.Everything("the test"), FrontEndRules.Default), _ => 0)
+            .RunAsync([.. Enumerable.Range(0, 100).Select(i => new KeyOperation(Key.From($"{i}"), put))], default);
+        Assert.All(results, result => Assert.IsType<Outcome.Committed>(result.Written));
+    }
+
+    [Fact]
     public async Task Large_batches_get_fewer_concurrent_writes_the_more_of_them_run()
     {
         using var admission = new Admission(new(), new FakeTimeProvider());

@@ -39,9 +39,10 @@ internal sealed class BatchRun(StoreEngine engine, Caller caller, Func<Value, lo
             var start = engine.Time.GetTimestamp();
             var written = await BulkWrites.RunAsync(
                 engine, caller, [.. operations.Select(ForBulk)], concurrent, Within, cancellation);
-            var left = await ScheduleAsync(
-                [.. operations.Where((_, i) => written[i] is null)], Within - engine.Time.GetElapsedTime(start),
-                concurrent);
+
+            // If a stalled owner has used up the time for nothing, the next owner can still serve the batch.
+            var time = written.Any(one => one is not null) ? Within - engine.Time.GetElapsedTime(start) : Within;
+            var left = await ScheduleAsync([.. operations.Where((_, i) => written[i] is null)], time, concurrent);
             var next = 0;
             return Array.ConvertAll(written, outcome => outcome is null ? left[next++] : new(null, Written: outcome));
         }

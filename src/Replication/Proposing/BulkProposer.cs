@@ -25,14 +25,16 @@ internal sealed class BulkProposer(
         if (share.Term is null || !replicas.ReachesMajority || !waiting.TryEnter(bytes)) return outcomes;
         try
         {
-            var unread = await FetchAsync(all.Select(one => one.Key), deadline.NotAfter(clock.RoundEnd)).OffScheduler();
+            var cold = await FetchAsync(all.Select(one => one.Key), deadline.NotAfter(clock.RoundEnd)).OffScheduler();
             if (clock.IsPast(deadline)) return outcomes;
             var round = new BulkRound(replicas.Terms, own.DroppedIds, clocks);
             var sent = new List<int>(all.Count);
             foreach (var (i, (key, attempt)) in all.Index())
-                if (attempt is not null && !unread.Contains(key)
-                    && TryAdd(round, key, new(attempt, deadline.Milliseconds)))
-                    sent.Add(i);
+            {
+                // A fetch may have failed, or later ones may have evicted its row (rule R158).
+                if (attempt is null || (cold.Contains(key) && own.Rows.IsCold(key))) continue;
+                if (TryAdd(round, key, new(attempt, deadline.Milliseconds))) sent.Add(i);
+            }
             if (sent.Count > 0) await RunAsync(round).OffScheduler();
             lock (round)
                 foreach (var (index, i) in sent.Index())
@@ -46,12 +48,12 @@ internal sealed class BulkProposer(
     }
 
     /// <summary>Loads the rows that are not in memory, so that this thread does not wait for the disk.</summary>
-    /// <returns>The keys whose rows did not arrive in time.</returns>
+    /// <returns>The keys whose rows had to be fetched.</returns>
     private async Task<HashSet<Key>> FetchAsync(IEnumerable<Key> keys, Deadline deadline)
     {
-        Key[] cold = [.. keys.Where(own.Rows.IsCold)];
-        var fetched = await Task.WhenAll(cold.Select(key => own.Rows.FetchAsync(key, clock, deadline))).OffScheduler();
-        return [.. cold.Where((_, i) => !fetched[i])];
+        HashSet<Key> cold = [.. keys.Where(own.Rows.IsCold)];
+        await Task.WhenAll(cold.Select(key => own.Rows.FetchAsync(key, clock, deadline))).OffScheduler();
+        return cold;
     }
 
     private bool TryAdd(BulkRound round, Key key, Proposal proposal)

@@ -26,6 +26,9 @@ internal sealed class ScriptedStore : IKeyValueStore
     /// <summary>Changes and listings wait for it.</summary>
     public Task Resumed { get; set; } = Task.CompletedTask;
 
+    /// <summary>Runs during each bulk call, which then applies none of its changes.</summary>
+    public Action? BeforeBulkIsDeclined { get; set; }
+
     /// <summary>Changes and listings that have begun.</summary>
     public int Begun => Volatile.Read(ref _begun);
 

@@ -30,6 +30,12 @@ internal static class TestEngine
             Key key, Change change, Arrival arrival, CancellationToken cancellationToken) =>
             store.ChangeAsync(key, Aged(change, arrival), cancellationToken);
 
+        public ValueTask<Outcome?[]> ChangeManyAsync(IReadOnlyList<(Key Key, Change Change)> all, Arrival arrival)
+        {
+            (store as ScriptedStore)?.BeforeBulkIsDeclined?.Invoke();
+            return new(new Outcome?[all.Count]);
+        }
+
         public ValueTask NoteRetriesAsync(
             IEnumerable<Change> changes, Arrival arrival, CancellationToken cancellationToken)
         {
