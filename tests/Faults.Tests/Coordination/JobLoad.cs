@@ -34,16 +34,16 @@ internal sealed class JobLoad
 
     /// <summary>Pushes more jobs: some with a delay, and some in a transaction.</summary>
     public Task PushAsync(IKeyValueClient client, int jobs) =>
-        Parallel.ForAsync(0, jobs, new ParallelOptions { MaxDegreeOfParallelism = 8 }, async (_, _) =>
+        Parallel.ForAsync(0, jobs, new ParallelOptions { MaxDegreeOfParallelism = 8 }, async (_, stop) =>
         {
             var job = Interlocked.Increment(ref _numbered);
             var value = Value.FromJson(job);
             var options = new WriteOptions { Delay = TimeSpan.FromMilliseconds(job % 7 == 0 ? 200 : 0) };
+            var withOrder = new Transaction().Then(
+                new BatchOperation.Set($"orders/{job}", value), new BatchOperation.Push(Queue, value, options));
             var result = job % 10 == 1
-                ? (await client.TryTransactAsync(new Transaction().Then(
-                    new BatchOperation.Set($"orders/{job}", value), new BatchOperation.Push(Queue, value, options))))
-                    .Outcome
-                : await client.TryPushAsync(Queue, value, options);
+                ? (await client.TryTransactAsync(withOrder, cancellationToken: stop)).Outcome
+                : await client.TryPushAsync(Queue, value, options, cancellationToken: stop);
             _pushes.Enqueue(new(job, OutcomeOf(result)));
         });
 
