@@ -111,10 +111,8 @@ internal static class UnusedInput
             ("_/history/policies", false) => ["prefix", Id],
             // The kv of release 1.0 sends a limit with ?floor.
             ("_/backup", true) when request.Query.Flag("floor").Value => ["floor", "limit"],
-            ("_/backup", true) when request.Query.Has("consistency") =>
-                ["prefix", "from", "to", "reverse", "limit", "cursor", "consistency"],
             ("_/backup", true) =>
-                ["prefix", "from", "to", "reverse", "limit", "cursor", "snapshot", "histories", "floor"],
+                ["prefix", "from", "to", "reverse", "limit", "cursor", "consistency", "snapshot", "histories", "floor"],
             ("_/backup", false) => ["keys"],
             ("_/floor", _) => ["revision", "prefix", "cursor"],
             ("_/restores", false) when request.Route.Methods == "DELETE" => ["id", "finished"],

@@ -21,6 +21,8 @@ internal sealed class BackupEndpoint(StoreEngine engine, Commands commands)
         var histories = request.Query.Flag("histories");
         if ((floor.Problem ?? snapshot.Problem ?? histories.Problem) is { } noFlag) return noFlag;
         if (floor.Value) return await FloorAsync(request);
+        if ((snapshot.Value || histories.Value) && request.Query.Has("consistency"))
+            return Problems.BadRequest("The parameter 'consistency' does not go with 'snapshot' or 'histories'.");
         if (snapshot.Value) return await SnapshotAsync(request, histories.Value);
         var parsed = ListRequest.Parse(request.Query);
         if (parsed.Problem is { } problem) return problem;
