@@ -37,10 +37,11 @@ public sealed class ReliableQueueTests(ITestOutputHelper output)
                 }
             });
 
-            // Only a count without workers is exact.
+            // Only a count without workers is exact. In a long run, the pushes get thousands of jobs ahead.
+            var within = TimeSpan.FromMinutes(Effort.Of(1, inLongRuns: 30));
             while (!await JobLoad.IsDrainedAsync(anyNode))
-                await WhileWorkingAsync(() =>
-                    Poll.UntilAsync("the queue drains", () => JobLoad.IsDrainedAsync(anyNode), state: load.ToString));
+                await WhileWorkingAsync(() => Poll.UntilAsync(
+                    "the queue drains", () => JobLoad.IsDrainedAsync(anyNode), within: within, state: load.ToString));
             var history = await load.ReadHistoryAsync(anyNode);
             output.WriteLine($"{kills} nodes killed; {history.Dead.Count} dead letters");
             Assert.Empty(history.Violations());
