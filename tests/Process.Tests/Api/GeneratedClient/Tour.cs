@@ -73,6 +73,20 @@ using (var events = new StreamReader(await api.Watch.GetAsync(r => r.QueryParame
     while (!(await events.ReadLineAsync()).Contains("h/2"))
         continue;
 
+// Queues
+await api.Txn.PostAsync(new() { Then = [new() { Op = Operation_op.Push, Prefix = "j/", Value = text.Value }] });
+var dead = await FailLastAttemptAsync();
+await api.Dead.Retry.PostAsync(r => r.QueryParameters = new() { Prefix = "j/", Id = dead });
+var job = await api.Claim.PostAsync(r => r.QueryParameters = new() { Prefix = "j/", Lease = 30, Wait = 20 });
+Check(job.Attempt == 1 && IsText(job.Value));
+await api.Extend.PostAsync(r => r.QueryParameters = new() { Receipt = job.Receipt, Lease = 60 });
+await api.Ack.PostAsync(r => r.QueryParameters.Receipt = job.Receipt);
+await api.Push.PostAsync(text, r => r.QueryParameters.Prefix = "j/");
+var unwanted = await FailLastAttemptAsync();
+await api.Dead.DeleteAsync(r => r.QueryParameters = new() { Prefix = "j/", Id = unwanted });
+Check(await api.Queue.GetAsync(r => r.QueryParameters.Prefix = "j/") is not null);
+Check(await api.Claim.PostAsync(r => r.QueryParameters.Prefix = "j/") is null);
+
 // Histories
 Check((await api.History.GetAsync(r => r.QueryParameters.Name = "h/1")).Revisions is [{ Kind: Revision_kind.Put }, ..]);
 Check((await api.Histories.GetAsync(r => r.QueryParameters.Prefix = "h/")).HistoriesProp is [{ Key: "h/1" }, _]);
@@ -108,6 +122,14 @@ Check((await api.OpenapiJson.GetAsync()).AdditionalData.ContainsKey("paths"));
 Check((await api.Docs.GetAsync()).ReadByte() == '<');
 Check((await api.Ui.GetAsync()).ReadByte() == '<');
 Check((await client.GetAsync()).Contains("OrleansKv"));
+
+// Makes the next job a dead letter, and returns its id.
+async Task<string> FailLastAttemptAsync()
+{
+    var last = await api.Claim.PostAsync(r => r.QueryParameters = new() { Prefix = "j/", MaxAttempts = 1 });
+    await api.Nack.PostAsync(r => r.QueryParameters.Receipt = last.Receipt);
+    return (await api.Dead.GetAsync(r => r.QueryParameters.Prefix = "j/")).Jobs.Single().Id;
+}
 
 static bool IsText(UntypedNode value) => (value as UntypedString)?.GetValue() == "Åse";
 
