@@ -224,7 +224,10 @@ internal sealed class PeerCatchUp(
         }
     }
 
-    /// <summary>Installs a clear epoch of the peer that this replica missed (rule R33).</summary>
+    /// <summary>
+    /// Installs a clear epoch of the peer that this replica missed (rule R33). That must precede each page, or a
+    /// cleared row with a higher ballot would pass for newer than the peer's entry.
+    /// </summary>
     /// <returns>False when this replica did not store it.</returns>
     private async Task<bool> InstallAsync(long epoch) =>
         epoch <= terms.Epoch
@@ -251,7 +254,7 @@ internal sealed class PeerCatchUp(
                 var limit = until - since < Backlog ? ShortPage : Page;
                 var asked = await AskAsync(new PeerRequest.Changes(since, limit)).WaitAsync(cancellation);
                 if (asked is not PeerReply.Changes page) return false;
-                if (!await earlier) return false;
+                if (!await earlier || !await InstallAsync(page.Epoch)) return false;
                 IReadOnlyList<ChangedKey> due = page.Keys is [.., var last] && last.Change > until
                     ? [.. page.Keys.TakeWhile(changed => changed.Change <= until)]
                     : page.Keys;
@@ -319,7 +322,8 @@ internal sealed class PeerCatchUp(
                 _roundEnd = known.LastChange;
             }
             var asked = await AskAsync(new PeerRequest.Changes(Progress, Page)).WaitAsync(cancellation);
-            if (asked is not PeerReply.Changes page || !await FetchWholeAsync(page.Keys, cancellation)) return false;
+            if (asked is not PeerReply.Changes page || !await InstallAsync(page.Epoch)) return false;
+            if (!await FetchWholeAsync(page.Keys, cancellation)) return false;
             if (page.Keys.Count > 0) await AdvanceAsync(page.Keys[^1].Change);
             if (page.Keys.Count == Page) continue;
             _speed = 1;

@@ -63,7 +63,7 @@ internal static class ReplicaRequestHandler
                 reply(new PeerReply.Recalled(replica.DroppedIds.Recall(m.Query)));
                 break;
             case PeerRequest.Changes m:
-                reply(ReadInConfiguration(replica, m, store => new PeerReply.Changes(store.Changes(m.Since, m.Limit))));
+                reply(ReadInConfiguration(replica, m, store => PeerReply.Changes.Of(store, m)));
                 break;
             case PeerRequest.Entries m:
                 reply(ReadInConfiguration(replica, m, store => HandoverScan.Entries(store, m.Keys)));

@@ -137,6 +137,20 @@ public sealed class PeerCatchUpTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Nor_does_that_ballot_hide_the_entry_if_the_clear_comes_during_a_copy()
+    {
+        _own.Put(Samples.Key(1), Samples.Accepted(3, "never chosen"));
+        var epochOfPing = Theirs.State.Epoch;
+        Theirs.Commit(new() { State = new(2, default) });
+        var ballot = new Ballot(2, Samples.B, 1, 1);
+        Theirs.Put(Samples.Key(1), new Register(ballot, ballot, new(2, 7, Bench.Text("new"), 0, 6, [])));
+
+        Assert.True(await _catchUp.TryCopyAsync(epochOfPing, _stop.Token).Soon());
+
+        Assert.Equal("new", Bench.TextOf(_replica.ReadLocal(Samples.Key(1))));
+    }
+
+    [Fact]
     public async Task An_entry_that_this_replica_has_already_is_not_fetched()
     {
         Theirs.PutAll(Samples.Keys(10), 1, "x");

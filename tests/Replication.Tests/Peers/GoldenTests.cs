@@ -141,8 +141,8 @@ public sealed class GoldenTests
         { new PeerReply.Protocol(Reply.Acceptance.Instance), "01" + "02" },
         { new PeerReply.Pong(Status), "02" + StatusHex },
         {
-            new PeerReply.Changes([new(300, Name, Second), new(301, Z, default)]),
-            "03" + "02" + "AC02" + KeyHex + BallotHex + "AD02" + "017A" + "00"
+            new PeerReply.Changes([new(300, Name, Second), new(301, Z, default)]) { Epoch = 3 },
+            "03" + "02" + "AC02" + KeyHex + BallotHex + "AD02" + "017A" + "00" + "03"
         },
         { new PeerReply.Scan([Name, Z]), "04" + "02" + KeyHex + "017A" },
         { new PeerReply.Rows(3, [new(Z, true)], "z"), "16" + "03" + "01017A" + "01" + "017A01" },

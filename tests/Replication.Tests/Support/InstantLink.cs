@@ -66,7 +66,7 @@ internal sealed class InstantLink(NodeId node) : IReplicaLink
     public PeerReply Answer(PeerRequest request) => request switch
     {
         PeerRequest.Protocol m => new PeerReply.Protocol(Apply(m.Request)),
-        PeerRequest.Changes m => new PeerReply.Changes(Store.Changes(m.Since, m.Limit)),
+        PeerRequest.Changes m => PeerReply.Changes.Of(Store, m),
         PeerRequest.Scan m => new PeerReply.Scan(Store.Scan(m.Prefix, m.After, m.Limit)),
         PeerRequest.Rows m => ReplicaScan.Rows(Store, new(), m),
         PeerRequest.Page m => ReplicaPage.Read(Store, new(), m),

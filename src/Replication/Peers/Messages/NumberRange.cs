@@ -68,7 +68,7 @@ internal sealed class NumberRange(NodeId node, TimeProvider time, ILogger log)
         PeerReply.Accepts m => m.All.Select(ProblemOf).FirstOrDefault(problem => problem is not null),
         PeerReply.GrainAnswer m => ProblemOf(m.Seen) ?? ProblemOf(m.Chosen?.Entry),
         PeerReply.Pong m => ProblemOf(m.Status),
-        PeerReply.Changes m => m.Keys.Select(changed =>
+        PeerReply.Changes m => Epoch(m.Epoch) ?? m.Keys.Select(changed =>
             Check("change number", changed.Change, Limits.LastChange) ?? ProblemOf(changed.Accepted))
             .FirstOrDefault(problem => problem is not null),
         PeerReply.Stepped m => ProblemOf(m.Entry),

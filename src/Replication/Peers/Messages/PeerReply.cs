@@ -45,7 +45,14 @@ internal abstract record PeerReply
 
     public sealed record Pong(PeerStatus Status) : PeerReply;
 
-    public sealed record Changes(IReadOnlyList<ChangedKey> Keys) : PeerReply;
+    public sealed record Changes(IReadOnlyList<ChangedKey> Keys) : PeerReply
+    {
+        /// <summary>The replica's clear epoch, read after the page. No row of the page is of a later one.</summary>
+        public long Epoch { get; init; }
+
+        internal static Changes Of(IAcceptorStore store, PeerRequest.Changes request) =>
+            new(store.Changes(request.Since, request.Limit)) { Epoch = store.State.Epoch };
+    }
 
     public sealed record Scan(IReadOnlyList<Key> Keys) : PeerReply;
 

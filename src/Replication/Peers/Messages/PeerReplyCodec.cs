@@ -30,6 +30,7 @@ internal static class PeerReplyCodec
                 to.Byte((byte)Kind.Changes);
                 to.Number(m.Keys.Count);
                 foreach (var changed in m.Keys) Write(to, changed);
+                to.Number(m.Epoch);
                 break;
             case PeerReply.Written m:
                 to.Byte((byte)Kind.ForwardedChange);
@@ -229,6 +230,6 @@ internal static class PeerReplyCodec
         var keys = new List<ChangedKey>(count);
         for (var i = 0; i < count; i++)
             keys.Add(new(from.Number(), EntryCodec.ReadKey(ref from), EntryCodec.ReadBallot(ref from)));
-        return new(keys);
+        return new(keys) { Epoch = from.Number() };
     }
 }
