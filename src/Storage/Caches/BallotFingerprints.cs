@@ -38,10 +38,24 @@ internal sealed class BallotFingerprints(int slots)
     private readonly SipHash _hash = new(RandomNumber(), RandomNumber());
     private int _victim;
 
+    /// <summary>The table that this one has replaced, which still answers for the rows that have not changed.</summary>
+    private volatile BallotFingerprints? _smaller;
+    private int _setsUntilDrop;
+
     public int Slots => _slots.Length;
 
     /// <summary>The change number up to which the ballots of existing rows have been loaded into this table.</summary>
     public long LoadedUpTo { get; set; }
+
+    /// <summary>
+    /// Creates a larger table. Slots cannot be rehashed, so it keeps this one until it could have filled itself.
+    /// Otherwise catch-up, which lags during an import, would read every recent row from the disk.
+    /// </summary>
+    public BallotFingerprints GrownTo(int larger)
+    {
+        _smaller = null;
+        return new(larger) { _smaller = this, _setsUntilDrop = larger };
+    }
 
     /// <summary>
     /// Records a row's ballot without having read the row, unless the key is already known or its bucket is full.
@@ -58,6 +72,8 @@ internal sealed class BallotFingerprints(int slots)
     /// <param name="row">Null: the key is absent.</param>
     public void Set(Key key, StoredRow? row)
     {
+        _smaller?.Set(key, null);
+        if (_smaller is not null && --_setsUntilDrop == 0) _smaller = null;
         var bucket = BucketOf(key, out var tag);
         // A key with the same tag is forgotten as well, which only costs it a read.
         var at = IndexOf(bucket, tag);
@@ -77,7 +93,8 @@ internal sealed class BallotFingerprints(int slots)
         Volatile.Write(ref bucket[at].Fingerprint, Hash(key, register.Accepted, entry.Epoch));
     }
 
-    public bool Contains(Key key, Ballot accepted, long epoch) => !Find(key, accepted, epoch).IsEmpty;
+    public bool Contains(Key key, Ballot accepted, long epoch) =>
+        !Find(key, accepted, epoch).IsEmpty || _smaller?.Contains(key, accepted, epoch) is true;
 
     /// <summary>Creates a placeholder for a row, so that an accept can overwrite it without reading the disk.</summary>
     /// <returns>

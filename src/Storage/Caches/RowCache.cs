@@ -62,8 +62,8 @@ internal sealed class RowCache(long capacity, int fingerprints)
     public bool MissesBallots => _misses > MinBallots;
 
     /// <summary>
-    /// Enlarges the table of ballots if the store has outgrown it. The new table starts empty, and takes memory only as
-    /// it fills. The lock keeps this from overlapping the beginning or the end of a commit.
+    /// Enlarges the table of ballots if the store has outgrown it. The new table takes memory only as it fills. The
+    /// lock keeps this from overlapping the beginning or the end of a commit.
     /// </summary>
     public void Fit(long rows)
     {
@@ -71,7 +71,7 @@ internal sealed class RowCache(long capacity, int fingerprints)
         {
             _misses = 0;
             if (_ballots.Slots < Math.Min(fingerprints, rows + (rows / 4)))
-                _ballots = new((int)Math.Min(fingerprints, 3 * rows));
+                _ballots = _ballots.GrownTo((int)Math.Min(fingerprints, 3 * rows));
         }
     }
 
@@ -149,13 +149,18 @@ internal sealed class RowCache(long capacity, int fingerprints)
             // a promise or an accepted entry (R3, R4).
             if (!isCurrent()) return;
             _ballots.Set(key, row);
-            if (!_rows.ContainsKey(key)) Admit(new(key, row, RowSize.Of(key, row?.Register)));
+            if (_rows.ContainsKey(key)) return;
+            var read = new Cached(key, row, RowSize.Of(key, row?.Register));
+
+            // Creating a key reads its absent row more than once, which does not show that the key is in use.
+            if (row is null) Volatile.Write(ref Probation(key), read);
+            else Admit(read);
         }
     }
 
     /// <summary>Updates the cache with the row that the writer has committed for a key.</summary>
     /// <param name="admits">
-    /// Whether to add the row if it is not cached yet. False for rows that are copied from peers.
+    /// Whether to add the row if it is not cached yet. False for a new key, and for a copy from a peer.
     /// </param>
     public void Replace(Key key, StoredRow? row, bool admits = true)
     {

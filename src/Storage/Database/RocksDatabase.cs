@@ -525,16 +525,16 @@ internal sealed class RocksDatabase : IDisposable
         }
 
         /// <summary>Whether the memtables and the block cache have the row, or show that there is none.</summary>
-        public bool IsInMemory(ReadOnlySpan<byte> key)
+        public bool IsInMemory(ReadOnlySpan<byte> key, out bool exists)
         {
             // A miss is reported as an error. A real error recurs in the fetch that follows.
-            var error = LookUp(key, FromMemory);
+            var error = LookUp(key, FromMemory, out exists);
             if (error != 0) rocksdb_free(error);
             return error == 0;
         }
 
         /// <summary>Reads the blocks that a lookup of the key needs into the block cache.</summary>
-        public void Fetch(ReadOnlySpan<byte> key) => owner.ThrowIf(LookUp(key, WithValues));
+        public void Fetch(ReadOnlySpan<byte> key) => owner.ThrowIf(LookUp(key, WithValues, out _));
 
         /// <summary>Opens an iterator over all rows as they are now.</summary>
         public RocksIterator Rows() => new(rocksdb_create_iterator_cf(owner._database, WithValues, Handle));
@@ -554,12 +554,13 @@ internal sealed class RocksDatabase : IDisposable
 
         /// <summary>Looks a row up without decoding it.</summary>
         /// <returns>The error message, which the caller must free; 0 if there was no error.</returns>
-        private nint LookUp(ReadOnlySpan<byte> key, nint options)
+        private nint LookUp(ReadOnlySpan<byte> key, nint options, out bool exists)
         {
             using var use = owner.Use();
             nint error = 0;
             var row = rocksdb_get_pinned_cf(owner._database, options, Handle, key, (nuint)key.Length, ref error);
-            if (row != 0) rocksdb_pinnableslice_destroy(row);
+            exists = row != 0;
+            if (exists) rocksdb_pinnableslice_destroy(row);
             return error;
         }
 

@@ -32,7 +32,9 @@ internal sealed class RocksStore : IAcceptorStore
     private readonly ManifestCheck _manifest;
     private readonly CommitLog _log;
 
-    /// <summary>Placeholders for the rows that the next commit overwrites without having read them.</summary>
+    /// <summary>
+    /// Placeholders for the rows that the next commit overwrites without having read them; null for an absent row.
+    /// </summary>
     /// <remarks>Used only by the writer thread, as are the next two fields.</remarks>
     private readonly Dictionary<Key, StoredRow?> _standIns = [];
 
@@ -181,10 +183,15 @@ internal sealed class RocksStore : IAcceptorStore
     public Register? ReadToOverwrite(Key key, Ballot accepted, long epoch)
     {
         ObjectDisposedException.ThrowIf(_isDisposed, this);
-        if (_cache.TryGet(key, out var row)) return row?.Register;
-        if (StandIn(key, accepted, epoch) is not { } standIn) return Read(key);
-        _standIns[key] = standIn;
-        return standIn.Register;
+        var isCached = _cache.TryGet(key, out var row);
+        if (!isCached && StandIn(key, accepted, epoch) is { } standIn)
+        {
+            _standIns[key] = standIn;
+            return standIn.Register;
+        }
+        var register = isCached ? row?.Register : Read(key);
+        if (register is null) _standIns[key] = null; // in a large batch, the cache forgets it before the commit
+        return register;
     }
 
     public Register? ReadToCopy(Key key, bool isSorted)
@@ -492,8 +499,15 @@ internal sealed class RocksStore : IAcceptorStore
     private StoredRow? StandIn(Key key, Ballot accepted, long epoch) =>
         epoch == ClearEpochs.Of(key, State.Epoch) ? _cache.StandIn(key, accepted, epoch) : null;
 
-    private bool IsInBlockCache(Key key) =>
-        _database.Registers.IsInMemory(NameOf(key, stackalloc byte[Limits.KeyBytes]));
+    /// <remarks>Caches an absent row as <see cref="Row"/> would, which saves the read that follows a lookup.</remarks>
+    private bool IsInBlockCache(Key key)
+    {
+        var inFlight = _inFlight;
+        if (!_database.Registers.IsInMemory(NameOf(key, stackalloc byte[Limits.KeyBytes]), out var exists))
+            return false;
+        if (!exists && !inFlight.TryGet(key, out _)) Install(key, null, inFlight);
+        return true;
+    }
 
     /// <summary>Encodes a key into the given buffer, in the form that the database stores.</summary>
     private static Span<byte> NameOf(Key key, Span<byte> buffer) => buffer[..Encoding.UTF8.GetBytes(key.Text, buffer)];
@@ -593,9 +607,12 @@ internal sealed class RocksStore : IAcceptorStore
     /// <summary>Makes a synced commit visible to readers.</summary>
     private void Publish(PreparedCommit commit)
     {
-        if (_cache.MissesBallots) _cache.Fit(commit.State.Count);
+        // Catch-up will look up the rows that clients write, but not those that it has copied itself.
+        if (commit.After.Count > _copies.Count || _cache.MissesBallots) _cache.Fit(commit.State.Count);
         foreach (var row in commit.After)
-            _cache.Replace(row.Key, row.Register is null ? null : row, admits: !_copies.ContainsKey(row.Key));
+            _cache.Replace(
+                row.Key, row.Register is null ? null : row,
+                admits: commit.Before[row.Key] is not null && !_copies.ContainsKey(row.Key));
         _copies.Clear();
         // Publish the highest erased ballot before the erased rows disappear. Otherwise a reader could find neither a
         // row's promise nor the bound that replaces it (R27).

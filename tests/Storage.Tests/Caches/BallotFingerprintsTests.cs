@@ -68,6 +68,21 @@ public sealed class BallotFingerprintsTests
         Assert.InRange(Samples.Keys(4000).Count(key => seen.Contains(key, Accepted, 1)), 3600, 4000);
     }
 
+    [Fact]
+    public void A_table_that_has_grown_knows_an_earlier_row_until_it_changes_or_is_erased()
+    {
+        var small = new BallotFingerprints(8);
+        var erased = Key.From("erased");
+        Note(small, K);
+        Note(small, erased);
+        var grown = small.GrownTo(64);
+        Assert.True(grown.Contains(K, Accepted, 1) && grown.Contains(erased, Accepted, 1));
+
+        grown.Set(K, new(K, Samples.Accepted(9, "later"), 2));
+        grown.Set(erased, null);
+        Assert.False(grown.Contains(K, Accepted, 1) || grown.Contains(erased, Accepted, 1));
+    }
+
     private static void Note(BallotFingerprints seen, Key key) => seen.Set(key, RowOf(key));
 
     private static StoredRow RowOf(Key key) =>

@@ -25,13 +25,14 @@ public sealed class CacheSizeTests
     }
 
     [Fact, Tier(2)]
-    public void The_table_of_ballots_grows_once_readers_miss_them_and_never_shows_an_old_one()
+    public void The_table_of_ballots_grows_with_the_writes_of_clients_and_never_shows_an_old_one()
     {
         using var folder = new TempFolder();
         using var store = RocksStore.Open(folder.Path, Samples.A, new() { CacheBytes = 0 });
         var keys = Samples.Keys(50_000).ToArray();
-        store.PutAll(keys, 1, "x");
-        Assert.InRange(Known(1), 1, keys.Length / 2);
+        foreach (var some in keys.Chunk(500)) store.PutAll(some, 1, "x");
+        // The table has grown twice, and has forgotten only what its first size held.
+        Assert.InRange(Known(1), keys.Length - (16 * 1024), keys.Length);
         store.PutAll(keys, 2, "x");
         Assert.InRange(Known(2), 0.95 * keys.Length, keys.Length);
         Assert.Equal(0, Known(1));

@@ -4,6 +4,16 @@ namespace OrleansKv.Storage.Tests;
 
 public sealed class CacheTests
 {
+    [Fact]
+    public void Creating_a_key_takes_no_room_from_rows_that_are_in_use()
+    {
+        var cache = new RowCache(64 * 1024, 64);
+        var keys = Samples.Keys(20).ToArray();
+        foreach (var key in keys.Concat(keys)) cache.Install(key, null, () => true);
+        foreach (var key in keys) cache.Replace(key, new(key, Samples.Accepted(1, "x"), 1), admits: false);
+        Assert.Equal(0, cache.Bytes);
+    }
+
     private static readonly Key K = Key.From("k");
 
     [Fact]
