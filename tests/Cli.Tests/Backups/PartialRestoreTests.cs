@@ -37,6 +37,19 @@ public sealed class PartialRestoreTests(ITestOutputHelper output) : IAsyncLifeti
     }
 
     [Fact]
+    public async Task Missing_keys_are_created_without_the_cost_of_receipts()
+    {
+        var receipts = new List<string?>();
+        _cluster.Fault = context =>
+        {
+            if (context.Request.Path == "/_/batch") receipts.Add(context.Request.Headers["Idempotency-Receipt"]);
+            return Task.FromResult(false);
+        };
+        await RestoreAsync("--prefix u/");
+        Assert.Equal(["none"], receipts);
+    }
+
+    [Fact]
     public async Task An_empty_record_is_missing_only_if_the_backup_has_a_state()
     {
         var empty = new Value("{}"u8.ToArray(), StateHead.EmptyMediaType);

@@ -281,7 +281,7 @@ internal sealed class PartialRestore(
         if (writes.Count == 0) return;
         if (!_hasFloor) await RaiseFloorAsync(cancellation);
         var (ends, refusals) = (new LineEnd?[writes.Count], new string?[writes.Count]);
-        var puts = new LinePuts(client, failed => refusals[failed.Line] = failed.Reason, _clock);
+        var puts = new LinePuts(client, failed => refusals[failed.Line] = failed.Reason, _clock) { HasReadKeys = true };
         try
         {
             var parts = _routes.Divide([.. writes.Select((write, i) => new ImportLine(i, i, write.Entry))]);

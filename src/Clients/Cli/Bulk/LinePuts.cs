@@ -26,6 +26,12 @@ internal sealed class LinePuts(StoreClient client, Action<FailedLine> failed, St
     /// </summary>
     public const int ShortBatch = 16;
 
+    /// <summary>
+    /// Whether the caller has just read the keys, so that a line rarely finds a key that it expects to be absent. Such
+    /// a line is then as safe as any conditional write of kv, and saves the transaction that stores a receipt.
+    /// </summary>
+    public bool HasReadKeys { get; init; }
+
     private sealed record Put(ImportLine Line, PreparedOperation Operation);
 
     /// <exception cref="CliException">No server answered, or their disks are full: no line is at fault.</exception>
@@ -50,7 +56,7 @@ internal sealed class LinePuts(StoreClient client, Action<FailedLine> failed, St
 
     /// <param name="left">The time until the line expires; null if it never does.</param>
     /// <returns>Null if the line has expired.</returns>
-    private static WriteOptions? OptionsFor(ImportLine line, TimeSpan? left)
+    private WriteOptions? OptionsFor(ImportLine line, TimeSpan? left)
     {
         if (left <= TimeSpan.Zero) return null;
         var isNever = left is null || left > Limits.TimeToLive; // as in the client's cache: the year 9999 means never
@@ -59,7 +65,7 @@ internal sealed class LinePuts(StoreClient client, Action<FailedLine> failed, St
         {
             IdempotencyKey = Guid.NewGuid().ToString("N"),
             // A line that finds its key leaves no id there, so a delayed attempt could recreate the key after a delete.
-            NeedsNoReceipt = line.Entry.Condition.Kind != ConditionKind.Absent,
+            NeedsNoReceipt = HasReadKeys || line.Entry.Condition.Kind != ConditionKind.Absent,
             Condition = line.Entry.Condition,
             ExpiresAt = isNever ? null : line.Entry.ExpiresAt,
         };
