@@ -35,6 +35,7 @@ internal sealed class BaseServices
         Report = report;
         Replicas = new(links, terms, role, clock);
         Refusals = new(role, Replicas);
+        OwnShare = new(terms, clock);
 
         Pauses = new(clock.Time);
         StoreTime = new(clock.Time, Replicas);
@@ -112,7 +113,7 @@ internal sealed class BaseServices
 
     public Action<string, Exception> Report { get; }
 
-    public OwnShare OwnShare { get; } = new();
+    public OwnShare OwnShare { get; }
 
     public OpenExecutions Executions { get; } = new();
 

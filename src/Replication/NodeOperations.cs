@@ -33,7 +33,7 @@ internal sealed class NodeOperations
             services.Role, services.Replicas, services.Terms, services.Clock, services.Pauses, services.Refusals);
         Retries = services.NewRetryGuard(proposers);
 
-        var bulk = new BulkChanges(keys, new(
+        var bulk = new BulkChanges(keys, services.OwnShare, new(
             services.Replicas, services.Clock, services.Proposals, services.Waiting, services.OwnShare, proposers.Cache,
             replica, services.RetryDates, services.Rounds));
         OwnerClient = new(

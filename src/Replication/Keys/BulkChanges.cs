@@ -5,11 +5,12 @@ using OrleansKv.Replication.Proposing;
 namespace OrleansKv.Replication.Keys;
 
 /// <summary>Carries out many changes that were routed to this node as the owner of their keys (rule R210).</summary>
-internal sealed class BulkChanges(KeyOperations keys, BulkProposer proposer)
+internal sealed class BulkChanges(KeyOperations keys, OwnShare share, BulkProposer proposer)
 {
     /// <returns>The outcomes, in the same order; null for a change that was not proposed, and never will be.</returns>
     public async Task<Outcome?[]> RunAsync(IReadOnlyList<(Key Key, Dispatch Dispatch)> all, Deadline deadline)
     {
+        await share.AwaitTermAsync(deadline);
         var attempts = new (Key, ChangeAttempt?)[all.Count];
         foreach (var (i, (key, (change, fence))) in all.Index())
         {

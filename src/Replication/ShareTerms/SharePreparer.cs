@@ -22,12 +22,6 @@ internal sealed class SharePreparer(
     private const int ShortPause = 10;
 
     /// <summary>
-    /// The pause of the main loop, which ends early if a refused accept casts doubt on the term. Erasing invalidates a
-    /// term about once per grace period, and until the next one is ready, every key costs a prepare.
-    /// </summary>
-    private readonly WakeablePause _pause = new(clock.Time);
-
-    /// <summary>
     /// The last prepare, if it failed without being rejected. It is reused, because each new ballot would invalidate
     /// the terms that individual keys hold.
     /// </summary>
@@ -53,7 +47,7 @@ internal sealed class SharePreparer(
                 ownShare.Term = null; // the new promise ends a term that is still valid
                 ownShare.Term = await TryPrepareAsync(cancellation);
             }
-            await _pause.PauseAsync(clock.Timing.CatchUp, cancellation);
+            await ownShare.Pause.PauseAsync(clock.Timing.CatchUp, cancellation);
         }
     }
 
@@ -102,7 +96,7 @@ internal sealed class SharePreparer(
         if (!await PromisesAsync(replicas.Links[0], request)) return null;
         _unfinished = null;
         var floor = points.Max(point => point?.Revision) ?? 0;
-        return new ShareTerm(request, quorum.ConfigurationEpoch, floor) { Doubted = _pause.Wake };
+        return new ShareTerm(request, quorum.ConfigurationEpoch, floor) { Doubted = ownShare.Pause.Wake };
     }
 
     /// <summary>

@@ -24,7 +24,7 @@ internal static class AgingMutants
         Lasting("catch-up repairs every key that is below its floor", "stays-full",
             new Edit(typeof(ChosenCopies), "ProveAsync", "low.Count == 0", "low.Count >= 0")),
         Lasting("a share term that erasing has voided is renewed only at the next ticks", "stays-healthy",
-            new(typeof(SharePreparer), "TryPrepareAsync", "{ Doubted = _pause.Wake }", ""),
+            new(typeof(SharePreparer), "TryPrepareAsync", "{ Doubted = ownShare.Pause.Wake }", ""),
             new(typeof(PeerCatchUp), "AskForCopy", "_pause.Wake();", "")),
         Lasting("an expiry is left to its owner for as long as other keys expire", "stays-behind",
             new(typeof(Expirer), "_busyUntil", "long _busyUntil;", "long _busyUntil; private long _lastSeen;"),

@@ -52,7 +52,7 @@ internal static class ReplicationMutants
         Rare("catch-up asks for system keys in the epoch of the replica", "ARepairIsInterrupted",
             new(typeof(PeerCatchUp), "FetchAsync", "ClearEpochs.Of(key, epoch)", "epoch")),
         Rare("a clear that was missed is not delivered", "AClearIsMissed",
-            new(typeof(PeerCatchUp), "TryAsync", "await InstallAsync(epoch) && await pull()", "await pull()")),
+            new(typeof(PeerCatchUp), "InstallAsync", "epoch <= terms.Epoch", "epoch > 0")),
         Rare("a clear, repeated, installs one epoch more", "AClearIsRepeated",
             new(typeof(Clearing), "RunAsync", "InstallEpoch(target)", "InstallEpoch(target++)")),
         Rare("catch-up moves on before it looks", "CatchUpIsInterrupted", new(

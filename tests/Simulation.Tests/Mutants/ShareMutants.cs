@@ -1,4 +1,5 @@
 using OrleansKv.Consensus;
+using OrleansKv.Replication.Keys;
 using OrleansKv.Replication.ShareTerms;
 using OrleansKv.Simulation.Shares;
 using OrleansKv.Simulation.Shells;
@@ -18,6 +19,11 @@ internal static class ShareMutants
             typeof(ShareClaim), "Epoch", "ClearEpochs.Of(key, share.Request.Epoch)", "share.Request.Epoch"))
         {
             Theme = "AnApplicationsKeyNeedsNoPrepare",
+        },
+        new("bulk work does not wait for a share term", 1, new Edit(
+            typeof(BulkChanges), "RunAsync", "await share.AwaitTermAsync(deadline);", ""))
+        {
+            Theme = "BulkWorkWaitsForTheNextShareTerm",
         },
         new("the own replica does not promise a share term", 1, new Edit(
             typeof(SharePreparer), "TryPrepareAsync",

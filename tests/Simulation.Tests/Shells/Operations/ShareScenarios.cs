@@ -14,7 +14,7 @@ internal static class ShareScenarios
         AKeyWithAValueNeedsNoPrepareAfterARestart, AnOwnerBuildsOnAWriteThatItMissed, ALateAcceptIsRefusedByTheOwner,
         ARivalForOneKeyLeavesTheShareTerm, ASealRenewsTheShareTerm, AClaimOfABusyKeyBeginsWithTheIdentity,
         ABusyKeyKeepsItsTermBetweenClaims, AReleaseSharesTheNextCommit, AProposerClaimsTheNextShareTerm,
-        AClearedRowIsOverwrittenAfterTheCopy,
+        AClearedRowIsOverwrittenAfterTheCopy, BulkWorkWaitsForTheNextShareTerm,
     }.ToDictionary(scenario => scenario.Method.Name);
 
     /// <returns>Null if the scenario ends as it must.</returns>
@@ -61,6 +61,15 @@ internal static class ShareScenarios
         s.Pass(20);
         Expect((s.A.Id, true), Put(s, KeysOf(s, s.A)[1], 1), "a first write after the clear");
         Expect(("1", first + 1), (s.Get(key), s.Put(key, 2)), "the value from before the clear, and the next revision");
+    }
+
+    private static void BulkWorkWaitsForTheNextShareTerm(TransactionScript s)
+    {
+        (Key, Change)[] puts = [.. KeysOf(s, s.A).Take(3).Select(key => (key, s.World.NewPut()))];
+        s.Clear();
+        s.Until("the term is void", () => !s.A.Host!.Services.OwnShare.Term!.IsValid(s.A.Host.Services.Terms));
+        var outcomes = s.Do(s.A, host => host.Store.ChangeManyAsync(puts, host.Arrive()).AsTask());
+        Expect(puts.Length, outcomes.Count(outcome => outcome is Outcome.Committed), "the changes in the first round");
     }
 
     private static void AnErasedKeyBeginsAboveItsTombstone(TransactionScript s)
