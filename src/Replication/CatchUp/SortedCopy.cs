@@ -125,8 +125,11 @@ internal sealed class SortedCopy(
         if (rows.Count == 0) return true;
         // Keep this node's ballots up with the peer's, or the peer's floor would reject this node's next prepares.
         terms.Observe(rows.Max(row => row.Ballot));
-        return await replica.AcceptAllAsync(rows, _configuration)
-            || await fetch([.. rows.Select(row => new ChangedKey(0, row.Key, row.Ballot))], cancellation);
+        if (await replica.AcceptAllAsync(rows, _configuration)) return true;
+
+        // A fetch compares only ballots, so it must wait until this replica has installed a clear that it missed.
+        return rows.TrueForAll(row => row.Epoch <= terms.Epoch)
+            && await fetch([.. rows.Select(row => new ChangedKey(0, row.Key, row.Ballot))], cancellation);
     }
 
     private void Advance(int rows, string? last)

@@ -139,6 +139,19 @@ public sealed class SortedCopyTests : IDisposable
     }
 
     [Fact]
+    public async Task Rows_of_a_missed_clear_that_could_not_be_stored_are_not_left_to_a_comparison_of_ballots()
+    {
+        HideChanges();
+        Peer.Store.Commit(new() { State = new(2, default) });
+        var ballot = new Ballot(1, Samples.B, 1, 1);
+        Peer.Store.Put(Samples.Key(1), new Register(ballot, ballot, new(2, 7, Bench.Text("new"), 0, 6, [])));
+        Assert.Throws<IOException>(() => _replica.Fail(new IOException())); // it now takes nothing, like a full queue
+
+        Assert.Null(await Make(settles: true).RunAsync(0, default));
+        Assert.Empty(_left);
+    }
+
+    [Fact]
     public void No_answer_reads_a_whole_page_of_large_values()
     {
         Peer.Store.PutAll(Samples.Keys(Keys), 3, new('x', Limits.ValueBytes));
