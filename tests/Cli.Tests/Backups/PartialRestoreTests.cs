@@ -50,6 +50,23 @@ public sealed class PartialRestoreTests(ITestOutputHelper output) : IAsyncLifeti
     }
 
     [Fact]
+    public async Task A_line_that_is_sent_alone_after_its_batch_is_a_retry_with_an_age()
+    {
+        var ages = new List<string?>();
+        _cluster.Fault = async context =>
+        {
+            if (context.Request.Method == "PUT") ages.Add(context.Request.Headers["Idempotency-Age"]);
+            if (context.Request.Path != "/_/batch") return false;
+            context.Response.ContentType = "application/json";
+            await context.Response.Body.WriteAsync("""{"results":[{"status":504},{"status":504}]}"""u8.ToArray());
+            return true;
+        };
+        await RestoreAsync("--prefix u/");
+        Assert.Equal([true, true], ages.Select(age => age is not null));
+        Assert.Equal("u/a=old u/aa=old u/b=new u/c=old u/d=new", await KeysAsync());
+    }
+
+    [Fact]
     public async Task An_empty_record_is_missing_only_if_the_backup_has_a_state()
     {
         var empty = new Value("{}"u8.ToArray(), StateHead.EmptyMediaType);

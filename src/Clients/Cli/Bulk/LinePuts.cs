@@ -49,9 +49,13 @@ internal sealed class LinePuts(StoreClient client, Action<FailedLine> failed, St
                 ended(line.Number, await PutUnlessLockedAsync(line, options, servers, cancellation));
             else puts.Add(new(line, new BatchOperation.Set(line.Key, line.Entry.Value, options).Prepare()));
         }
+        var sent = clock.Machine.GetTimestamp();
         var ends = puts.Count > 1 ? await PutBatchAsync(puts, servers, cancellation) : [null];
         foreach (var (put, end) in puts.Zip(ends))
-            ended(put.Line.Number, end ?? await PutOneAsync(put, servers, cancellation));
+            ended(put.Line.Number, end ?? await PutOneAsync(put, Age(), servers, cancellation));
+
+        // The batch may have stored the line. Without an age, a busy key could store it a second time (rule R60).
+        TimeSpan? Age() => puts.Count > 1 ? clock.Machine.GetElapsedTime(sent) + TimeSpan.FromMilliseconds(1) : null;
     }
 
     /// <param name="left">The time until the line expires; null if it never does.</param>
@@ -92,9 +96,11 @@ internal sealed class LinePuts(StoreClient client, Action<FailedLine> failed, St
         })];
     }
 
-    private async Task<LineEnd> PutOneAsync(Put put, ServerChoice servers, CancellationToken cancellation)
+    private async Task<LineEnd> PutOneAsync(
+        Put put, TimeSpan? age, ServerChoice servers, CancellationToken cancellation)
     {
-        var reply = await client.SendAsync(servers, KeyRequests.Change(put.Operation), cancellation);
+        var request = KeyRequests.Change(put.Operation) with { Age = age };
+        var reply = await client.SendAsync(servers, request, cancellation);
         return reply.Status == 412 ? LineEnd.Kept : EndOf(put.Line, reply);
     }
 

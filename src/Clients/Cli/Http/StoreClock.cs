@@ -18,6 +18,9 @@ internal sealed class StoreClock(StoreClient client, ServerChoice servers, TimeP
     /// </summary>
     public Action<string>? WithoutCluster { get; init; }
 
+    /// <summary>This machine's clock, for durations.</summary>
+    public TimeProvider Machine => machine;
+
     /// <exception cref="CliException">No server answered.</exception>
     public async ValueTask<DateTimeOffset> NowAsync(CancellationToken cancellation)
     {

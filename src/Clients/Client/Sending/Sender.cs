@@ -17,6 +17,8 @@ internal sealed class Sender(RetryLoop<Server> loop, Attempts attempts, ServerPr
         bool probesFirst = false)
     {
         var isSentOnce = request.Repetition == Repetition.Never;
+        var called = attempts.Time.GetTimestamp();
+
         // A request that cannot be sent again must not go to a node that hangs.
         if (probes is not null && (probesFirst || (isSentOnce && servers.Count > 1)))
         {
@@ -53,12 +55,16 @@ internal sealed class Sender(RetryLoop<Server> loop, Attempts attempts, ServerPr
                 request = request with { Wait = operation.WaitAfter(attempts.Time.GetElapsedTime(began)) };
             var trying = request.Repetition == Repetition.Read
                 ? attempts.TryAsync(server, request, maxWait, stop, givesUp)
-                : age.TryAsync(since => attempts.TryAsync(
-                    server, request with { Age = since, Received = age.Received }, maxWait, stop, givesUp));
+                : age.TryAsync(since => attempts.TryAsync(server, Aged(since), maxWait, stop, givesUp));
             var end = await trying.ConfigureAwait(false);
             if (end is Attempt<KvReply>.Answered or { Cause: FailureCause.Overloaded }) probes?.Health.Heard(server);
             return end;
         }
+
+        // A request that comes with an age repeats a change that its caller has sent in another request.
+        KvRequest Aged(TimeSpan? since) => request.Age is { } earlier
+            ? request with { Age = earlier + attempts.Time.GetElapsedTime(called) }
+            : request with { Age = since, Received = age.Received };
 
         bool GivesUp(Server server, TimeSpan overdue, bool isConnecting)
         {
