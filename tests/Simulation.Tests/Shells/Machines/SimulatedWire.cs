@@ -191,6 +191,8 @@ internal sealed class WatchedIdentity(ShellWorld world, ShellNode node, Process 
                 world.Note(key, $"{node.Id} answers {question.Request}: {told.Reply}");
                 if (!process.IsOver) world.Witness.Answered(node, question, told.Reply);
             }
+            // Like a pong, a page of changes would spread the node's clear epoch.
+            if (node == world.WithoutPongs && answer is PeerReply.Changes page) answer = page with { Epoch = 0 };
             if (!process.IsOver)
                 foreach (var (accept, vote) in WatchedAccepts.Of(request, answer))
                     world.Witness.Answered(node, accept, vote);

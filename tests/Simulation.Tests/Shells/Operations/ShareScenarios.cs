@@ -63,13 +63,16 @@ internal static class ShareScenarios
         Expect(("1", first + 1), (s.Get(key), s.Put(key, 2)), "the value from before the clear, and the next revision");
     }
 
+    /// <summary>A restore seals the replicas, which the owner notices only when it claims a key.</summary>
     private static void BulkWorkWaitsForTheNextShareTerm(TransactionScript s)
     {
         (Key, Change)[] puts = [.. KeysOf(s, s.A).Take(3).Select(key => (key, s.World.NewPut()))];
-        s.Clear();
-        s.Until("the term is void", () => !s.A.Host!.Services.OwnShare.Term!.IsValid(s.A.Host.Services.Terms));
-        var outcomes = s.Do(s.A, host => host.Store.ChangeManyAsync(puts, host.Arrive()).AsTask());
-        Expect(puts.Length, outcomes.Count(outcome => outcome is Outcome.Committed), "the changes in the first round");
+        s.Do(s.B, host => host.Store.RaiseFloorAsync(5000, "", null, default).AsTask());
+        Expect(0, CommitInBulk(), "the changes that meet the seal");
+        Expect(puts.Length, CommitInBulk(), "the changes of the next round");
+
+        int CommitInBulk() => s.Do(s.A, host => host.Store.ChangeManyAsync(puts, host.Arrive()).AsTask())
+            .Count(outcome => outcome is Outcome.Committed);
     }
 
     private static void AnErasedKeyBeginsAboveItsTombstone(TransactionScript s)
