@@ -19,7 +19,6 @@ internal sealed class DueJobs(StoreEngine engine, Caller caller, string queue)
 
     private static readonly JobFolder[] TimedFolders = [JobFolder.Claimed, JobFolder.Delayed];
 
-    private readonly (string From, string To) _state = JobKey.StateRangeOf(queue);
     private long? _noneTimedAt;
     private long? _contendedAt;
 
@@ -34,8 +33,8 @@ internal sealed class DueJobs(StoreEngine engine, Caller caller, string queue)
     {
         var now = engine.Now();
         if (now.Refusal is { } refusal) return refusal;
-        var all = new ListQuery(queue, null, count);
-        var fresh = ListAsync(all with { To = _state.From });
+        var ranges = NewIn(queue, count);
+        var fresh = ListAsync(ranges[0]);
         if (IsWithin(_noneTimedAt, TimedPause) && (await fresh).Value is not []) return Joined([await fresh], count);
         var timed = await Task.WhenAll(
             TimedFolders.Select(folder => ListAsync(DueIn(queue, folder, now.Value, count))));
@@ -43,9 +42,7 @@ internal sealed class DueJobs(StoreEngine engine, Caller caller, string queue)
         _noneTimedAt = hasTimed ? null : engine.Time.GetTimestamp();
         var found = Joined(_prefersNew ? [await fresh, .. timed] : [.. timed, await fresh], count);
         _prefersNew = hasTimed && !_prefersNew;
-
-        // Keys that a program has put itself may sort above the queue's state.
-        return found.Value is [] ? Joined([await ListAsync(all with { From = _state.To })], count) : found;
+        return found.Value is [] && ranges is [_, var above] ? Joined([await ListAsync(above)], count) : found;
     }
 
     /// <summary>The time until the next delay or lease ends, but at most the longest wait of a claim.</summary>
@@ -61,6 +58,22 @@ internal sealed class DueJobs(StoreEngine engine, Caller caller, string queue)
                 time - engine.Now().Value.Milliseconds, 1, QueueLimits.MaxWait.WholeMilliseconds()))
             : QueueLimits.MaxWait;
     }
+
+    /// <summary>
+    /// The ranges of the jobs that were never delayed or claimed. A queue that is a folder has two, because keys that a
+    /// program has put itself may sort above its state. Any other queue has only its positions.
+    /// </summary>
+    public static ListQuery[] NewIn(string queue, int limit)
+    {
+        if (!NestedSequences.IsFolder(queue)) return [PositionsIn(queue, limit)];
+        var all = new ListQuery(queue, null, limit);
+        var state = JobKey.StateFolderOf(queue);
+        return [all with { To = state }, all with { From = NestedSequences.EndOf(state) }];
+    }
+
+    /// <summary>The query for the range of a sequence's entries.</summary>
+    public static ListQuery PositionsIn(string queue, int limit) =>
+        new(queue, null, limit) { From = SequenceKeys.KeyAt(queue, 0), To = SequenceKeys.KeyAt(queue, long.MaxValue) };
 
     /// <summary>The query for the jobs of a folder whose time is not after the given one.</summary>
     public static ListQuery DueIn(string queue, JobFolder folder, UnixTime time, int limit) =>
@@ -84,7 +97,10 @@ internal sealed class DueJobs(StoreEngine engine, Caller caller, string queue)
     /// </summary>
     public static NestedSequences OthersIn(StoreEngine engine, Caller caller, string queue, ListQuery range) => new(
         range, asked => engine.ListUncheckedAsync(caller, asked, CancellationToken.None),
-        prefix => prefix == queue ? new(true) : engine.IsSequenceAsync(caller, prefix, CancellationToken.None));
+        prefix => prefix == queue ? new(true) : engine.IsSequenceAsync(caller, prefix, CancellationToken.None))
+    {
+        IsForClaims = range.Prefix == queue,
+    };
 
     private static Result<List<ListedKey>> Joined(Result<List<ListedKey>>[] parts, int count)
     {

@@ -94,13 +94,66 @@ public sealed class ClaimTests : IDisposable
         Assert.Equal(20, (await DrainAsync("q/other/")).Count);
     }
 
-    [Theory, InlineData("mail/", "mail/bulk/"), InlineData("mail", "mail/")]
+    [Theory, InlineData("mail/", "mail/bulk/"), InlineData("mail/", "mail/bulk"), InlineData("mail:", "mail:bulk/")]
     public async Task A_queue_without_a_push_yet_gets_no_job_of_a_queue_below_it(string queue, string below)
     {
         await PushAsync(below);
         await PutAsync(queue + "own");
         Assert.Equal([queue + "own"], await DrainAsync(queue));
         Assert.Equal([SequenceKeys.KeyAt(below, 1)], await DrainAsync(below));
+    }
+
+    [Fact]
+    public async Task A_queue_whose_name_is_no_folder_gets_only_its_pushed_jobs()
+    {
+        foreach (var key in new[] { "jobs", "jobs-config", "jobs/a", "jobs007", "jobsé" }) await PutAsync(key);
+        await PushAsync("jobs/");
+        await PushAsync("jobs0");
+        Assert.Empty(await DrainAsync("jobs"));
+        Assert.Equal(0, (await _engine.QueueStatusAsync(Anyone, "jobs", default)).OrThrow().Due);
+
+        await PushAsync("jobs");
+        await PushAsync("jobs", Minute / 2);
+        _time.Advance(Minute);
+        Assert.Equal(
+            [SequenceKeys.KeyAt("jobs", 1), SequenceKeys.KeyAt("jobs", 2)],
+            (await DrainAsync("jobs")).Order(StringComparer.Ordinal));
+    }
+
+    /// <remarks>An import writes the jobs of a queue before the head of its sequence.</remarks>
+    [Theory, InlineData("mail/", "mail/bulk/"), InlineData("mail:", "mail:bulk:")]
+    public async Task A_claim_skips_the_folders_below_its_queue_even_if_they_have_no_head(string queue, string below)
+    {
+        for (var i = 1; i <= 300; i++) await PutAsync(SequenceKeys.KeyAt(below, i));
+        await PutAsync(below + "by hand");
+        await PutAsync(queue + "own");
+        Assert.Equal(1, (await _engine.QueueStatusAsync(Anyone, queue, default)).OrThrow().Due);
+        _rows = 0;
+        Assert.Equal([queue + "own"], await DrainAsync(queue));
+        Assert.InRange(_rows, 1, 50);
+        Assert.Equal(301, (await DrainAsync(below)).Count);
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task A_take_whose_range_spans_the_heads_gets_neither_a_head_nor_a_delayed_job(bool descending)
+    {
+        // One queue sorts below the heads, and one above them.
+        await PushAsync("Mail/", Minute);
+        await PushAsync("mail/", Minute);
+        await PutAsync("a");
+        await PutAsync("Z");
+        var kept = await StoredKeysAsync();
+        foreach (var (from, to) in new[] { ("A", "z"), ("_", "z"), ("A", "`") })
+        {
+            var range = new ListQuery("", null, 1) { From = from, To = to, Descending = descending };
+            while ((await _engine.TakeAsync(Anyone, range, null, _ => 0, default)).OrThrow() is { Entry: { } entry })
+                Assert.True(kept.Remove(entry.Key.Text) && entry.Key.Text is "a" or "Z", $"It took {entry.Key}.");
+        }
+        Assert.Equal(4, kept.Count);
+        Assert.Equal(kept, await StoredKeysAsync());
+
+        async Task<List<string>> StoredKeysAsync() =>
+            [.. (await _store.ListAsync(new("", null, 10), default)).Keys.Select(listed => listed.Key.Text)];
     }
 
     [Theory, InlineData(false), InlineData(true)]
@@ -124,7 +177,7 @@ public sealed class ClaimTests : IDisposable
         Assert.Equal(new(0, 0, 0, 0, null), (await _engine.QueueStatusAsync(Anyone, queue, default)).OrThrow());
 
         await PushAsync(other);
-        await PutAsync(queue + "z");
+        await PutAsync(SequenceKeys.KeyAt(queue, 1));
         var status = (await _engine.QueueStatusAsync(Anyone, queue, default)).OrThrow();
         Assert.Equal(1, status.Due);
         Assert.True(status.OldestDueAge < Minute, $"The age is {status.OldestDueAge}.");

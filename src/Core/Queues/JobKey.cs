@@ -71,10 +71,8 @@ internal sealed partial record JobKey(
             ? $"The prefix of a queue may have at most {QueueBytes} bytes of UTF-8."
         : null;
 
-    /// <summary>
-    /// The range that holds the state of a queue's jobs: its first key, and the first key above it.
-    /// </summary>
-    public static (string From, string To) StateRangeOf(string queue) => (queue + Marker, $"{queue}{Marker[..^1]}0");
+    /// <summary>The folder that holds the state of a queue's jobs.</summary>
+    public static string StateFolderOf(string queue) => queue + Marker;
 
     public static string PrefixOf(string queue, JobFolder folder) => queue + Marker + folder switch
     {

@@ -77,13 +77,13 @@ internal static class QueueReports
         var all = new ListQuery(queue, null, Limits.PageKeys);
         if (await engine.IsSequenceAsync(caller, queue, cancellation))
         {
-            var range = all with { From = SequenceKeys.KeyAt(queue, 0), To = SequenceKeys.KeyAt(queue, long.MaxValue) };
+            var range = DueJobs.PositionsIn(queue, all.Limit);
             var counted = await CountAsync(engine, caller, range, cancellation);
             return counted.Refusal is { } uncounted ? uncounted : (counted.Value, range);
         }
         var nested = DueJobs.OthersIn(engine, caller, queue, all);
-        var (state, count, first) = (JobKey.StateRangeOf(queue), 0L, all);
-        foreach (var side in new[] { all with { To = state.From }, all with { From = state.To } })
+        var (count, first) = (0L, all);
+        foreach (var side in DueJobs.NewIn(queue, all.Limit))
         {
             var query = side;
             do

@@ -176,7 +176,7 @@ public sealed class QueueFrontEndTests(FrontEndNode node)
     public Task A_claim_waits_beyond_the_timeouts_of_its_client_and_of_Orleans() =>
         Task.WhenAll(new[] { "HTTP", "Orleans", "embedded" }.Select(async name =>
         {
-            var (client, queue) = (Open(name), _queue + name);
+            var (client, queue) = (Open(name), $"{_queue}{name}/");
             await client.PushAsync(queue, Mail, new() { Delay = TimeSpan.FromSeconds(40) });
             Assert.Equal(1, (await client.ClaimAsync(queue, Waiting))!.Attempt);
         }));
