@@ -66,6 +66,24 @@ public sealed class PartialRestoreTests(ITestOutputHelper output) : IAsyncLifeti
         Assert.Equal("u/a=old u/aa=old u/b=new u/c=old u/d=new", await KeysAsync());
     }
 
+    /// <summary>The first attempt may still arrive, and create the key after a client has deleted it.</summary>
+    [Theory, InlineData(true), InlineData(false)]
+    public async Task A_retry_that_finds_its_key_is_an_unknown_outcome_and_no_conflict(bool isResponseLost)
+    {
+        var batches = 0;
+        _cluster.Fault = async context =>
+        {
+            if (context.Request.Path != "/_/batch" || Interlocked.Increment(ref batches) > 1) return false;
+            await _cluster.SetAsync("u/aa", Value.FromJson(1));
+            context.Response.ContentType = "application/json";
+            if (isResponseLost) context.Abort();
+            else await context.Response.Body.WriteAsync("""{"results":[{"status":504},{"status":504}]}"""u8.ToArray());
+            return true;
+        };
+        Assert.Equal((ExitCode.Unknown, "changed  u/b\ncreated  u/a\n"), await RestoreAsync("--prefix u/"));
+        Assert.StartsWith("u/a=old u/aa=1 ", await KeysAsync());
+    }
+
     [Fact]
     public async Task An_empty_record_is_missing_only_if_the_backup_has_a_state()
     {

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using System.Threading.Channels;
 using OrleansKv.Cli.Http;
 
@@ -32,7 +33,14 @@ internal sealed class LinePuts(StoreClient client, Action<FailedLine> failed, St
     /// </summary>
     public bool HasReadKeys { get; init; }
 
-    private sealed record Put(ImportLine Line, PreparedOperation Operation);
+    private sealed record Put(ImportLine Line, PreparedOperation Operation)
+    {
+        /// <summary>
+        /// Whether a delayed attempt can still create the key after a retry has found it. Without a receipt, that retry
+        /// leaves no trace, so its rejection is not final.
+        /// </summary>
+        public bool MayApplyLate => Operation.Change is { KeepsReceipt: false, Condition.Kind: ConditionKind.Absent };
+    }
 
     /// <exception cref="CliException">No server answered, or their disks are full: no line is at fault.</exception>
     public async Task PutAsync(
@@ -88,12 +96,14 @@ internal sealed class LinePuts(StoreClient client, Action<FailedLine> failed, St
             ];
         if (!reply.Succeeded) return new LineEnd?[puts.Count];
         using var answer = BatchResults.Parse(reply.Body);
-        return [.. BatchResults.ResultsIn(answer).Select(result => result.GetProperty("status").GetInt32() switch
+        return [.. BatchResults.ResultsIn(answer).Zip(puts, LineEndOf)];
+
+        LineEnd? LineEndOf(JsonElement result, Put put) => result.GetProperty("status").GetInt32() switch
         {
             >= 200 and < 300 => LineEnd.Imported,
-            412 => LineEnd.Kept,
-            _ => default(LineEnd?),
-        })];
+            412 when reply.Lost is null || !put.MayApplyLate => LineEnd.Kept,
+            _ => null,
+        };
     }
 
     private async Task<LineEnd> PutOneAsync(
@@ -101,6 +111,11 @@ internal sealed class LinePuts(StoreClient client, Action<FailedLine> failed, St
     {
         var request = KeyRequests.Change(put.Operation) with { Age = age };
         var reply = await client.SendAsync(servers, request, cancellation);
+        if (reply.Status == 412 && age is not null && put.MayApplyLate)
+            throw new CliException(
+                ExitCode.Unknown,
+                $"Outcome unknown: a client has written '{put.Line.Key}', but a delayed attempt may still create that "
+                + "key if it is deleted.");
         return reply.Status == 412 ? LineEnd.Kept : EndOf(put.Line, reply);
     }
 
