@@ -115,6 +115,7 @@ internal static class UnusedInput
                 ["prefix", "from", "to", "reverse", "limit", "cursor", "consistency", "snapshot", "histories", "floor"],
             ("_/backup", false) => ["keys"],
             ("_/floor", _) => ["revision", "prefix", "cursor"],
+            ("_/restore", _) => ["id"],
             ("_/restores", false) when request.Route.Methods == "DELETE" => ["id", "finished"],
             ("_/cluster", false) => ["add", "remove", "replace", "cancel", Id],
             ("_/verify", _) => ["rate"],

@@ -194,6 +194,8 @@ public sealed class OpenApiTests : ApiTest
         var id = ("Idempotency-Key", "x");
         await Node.SendAsync("POST", Restore, Records(), id);
         await Node.SendAsync("POST", Restore, Records());
+        (await Node.SendAsync("POST", $"{Restore}?id={Guid.NewGuid()}", Records(), id)).Is(409);
+        (await Node.SendAsync("POST", $"{Restore}?id=x", Records(), id)).Is(400);
         await Node.SendAsync("POST", Restore, Records(), id, ("Origin", "null"));
         await Node.SendAsync("POST", Restore, Bytes(new byte[9 * 1024 * 1024]), id);
     }

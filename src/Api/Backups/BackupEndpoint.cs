@@ -38,13 +38,16 @@ internal sealed class BackupEndpoint(StoreEngine engine, Commands commands)
 
     /// <summary>
     /// Handles POST /_/restore: creates every entry whose key does not exist. If one fails, the request fails. It can
-    /// be sent again, and the Idempotency-Key identifies the entries that it has already created.
+    /// be sent again, and the Idempotency-Key identifies the entries that it has already created. With ?id, it is
+    /// rejected unless that restore is unfinished.
     /// </summary>
     public async ValueTask<Problem?> RestoreAsync(ApiRequest request)
     {
         var header = request.Headers[IdempotencyHeaders.Header];
         if (header is not [{ } id] || !IdempotencyKeys.IsValid(id))
             return Problems.BadRequest("A restore needs one Idempotency-Key, the same for all parts of a file.");
+        var restore = RestoreOf(request);
+        if (restore.Problem is { } noRestore) return noRestore;
         var limit = engine.Options.MaxBatchBytes;
         var body = await RequestBody.ReadAsync(
             request.Context, limit, () => Problems.TooLong("batch", $"{limit:N0} bytes"));
@@ -55,11 +58,25 @@ internal sealed class BackupEndpoint(StoreEngine engine, Commands commands)
         if (entries.Problem is { } damaged) return damaged;
         if (entries.Value!.Any(entry => entry.Key.IsOfApplication))
             return Problems.BadRequest("Send an application's keys to /_/apps/{name}/_/restore, without the prefix.");
-        return await commands.RunAsync(request, hash, attempt => CreateAsync(attempt, id, entries.Value!));
+        return await commands.RunAsync(
+            request, hash, attempt => CreateAsync(attempt, id, restore.Value, entries.Value!));
     }
 
-    private async ValueTask<Problem?> CreateAsync(ApiRequest request, string id, List<BackupItem.Entry> entries)
+    /// <summary>Parses the id of the restore that a part belongs to; null if the request names none.</summary>
+    private static Parsed<Guid?> RestoreOf(ApiRequest request)
     {
+        var named = request.Query.Find("id");
+        if (named.Problem is { } problem) return problem;
+        if (named.Value is null) return (Guid?)null;
+        if (Guid.TryParse(named.Value, out var id)) return (Guid?)id;
+        return Problems.BadRequest("The parameter 'id' must be the id with which the restore began.");
+    }
+
+    private async ValueTask<Problem?> CreateAsync(
+        ApiRequest request, string id, Guid? restore, List<BackupItem.Entry> entries)
+    {
+        if (restore is { } named && await engine.CheckUnfinishedAsync(named, request.Aborted) is { } ended)
+            return Problems.Of(ended);
         var run = await new RestoreRun(engine, request.Caller, new(id)).RunAsync(entries, request.Aborted);
         if (run.Refusal is { } refusal)
             return refusal is Refusal.NotAKey ? Problems.BadRequest(refusal.Message) : Problems.Of(refusal);

@@ -101,11 +101,9 @@ internal sealed record RestoreState(
     public (RestoreState State, string? Refusal) End(Guid id, string? application, bool isFinished)
     {
         if (Ended.FirstOrDefault(one => one.Id == id) is { } ended)
-            return (this, ended.IsFinished == isFinished
-                ? null
-                : $"This restore {(ended.IsFinished ? "has already finished" : "was abandoned")}.");
+            return (this, ended.IsFinished == isFinished ? null : WhyNotRunning(id));
         if (Unfinished.FirstOrDefault(one => one.Id == id && one.Application == application) is not { } restore)
-            return (this, "No such restore is in progress.");
+            return (this, WhyNotRunning(id));
         return (this with
         {
             Unfinished = [.. Unfinished.Where(one => one.Id != id)],
@@ -113,6 +111,11 @@ internal sealed record RestoreState(
             Ended = [.. Ended.TakeLast(MaxItems - 1), new(id, isFinished)],
         }, null);
     }
+
+    /// <summary>Explains the rejection of a request that names a restore which is not in progress.</summary>
+    public string WhyNotRunning(Guid id) => Ended.FirstOrDefault(one => one.Id == id) is { } ended
+        ? $"This restore {(ended.IsFinished ? "has already finished" : "was abandoned")}."
+        : "No such restore is in progress.";
 
     /// <summary>Removes duplicates, and drops ids from the middle of a list that is too long.</summary>
     private static DataId[] Bounded(IEnumerable<DataId> ids)

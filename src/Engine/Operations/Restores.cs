@@ -47,6 +47,18 @@ internal static class Restores
             caller, isFinished ? "finish a restore" : "abandon a restore",
             state => state.End(id, caller.Application, isFinished), cancellation);
 
+    /// <summary>
+    /// Checks that a restore may still create keys. After its end, a late part could revive a key that a client has
+    /// deleted, or take the place of a value from the next restore.
+    /// </summary>
+    /// <returns>The refusal; null if the restore is unfinished.</returns>
+    public static async ValueTask<Refusal?> CheckUnfinishedAsync(
+        this StoreEngine engine, Guid id, CancellationToken cancellation)
+    {
+        if (await engine.RestoreStateAsync(cancellation) is not { } state) return NoAnswer;
+        return state.Unfinished.Any(one => one.Id == id) ? null : new Refusal.RestoreConflict(state.WhyNotRunning(id));
+    }
+
     /// <summary>The id that a new client should send with its requests; null until the node knows a cluster.</summary>
     public static Guid? PreferredDataId(this StoreEngine engine, string? application) =>
         engine.Store.Restores is { ClusterId: { } own } store ? store.Known.PreferredId(application) ?? own : null;

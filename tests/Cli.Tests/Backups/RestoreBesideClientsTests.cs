@@ -126,6 +126,7 @@ public sealed class RestoreBesideClientsTests : IAsyncLifetime
         Assert.Equal(ExitCode.ConditionFailed, await terminal.RunAsync("restore", File));
         Assert.Contains("This restore was abandoned", $"{terminal.Error}");
         Assert.Empty(_to.Store.Restores.Known.DataIds);
+        Assert.Empty(await _to.ListAsync());
     }
 
     [Theory, InlineData(0, 4), InlineData(1, 4), InlineData(3, 4), InlineData(10, 11)]

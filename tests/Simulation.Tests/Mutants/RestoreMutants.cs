@@ -23,6 +23,9 @@ internal static class RestoreMutants
         Wrong("a restore admits its clients before it has finished", "OnlyAFinishedRestoreAdmitsItsClients",
             new(typeof(Restores), "CheckDataIdAsync", "state.Accepts(expected, application)",
                 "state.Unfinished.Count > 0")),
+        Wrong("a late part is checked against a stale copy of the restores", "NoNodeTakesAPartOfAnEndedRestore",
+            new(typeof(Restores), "CheckUnfinishedAsync", "await engine.RestoreStateAsync(cancellation)",
+                "await Task.FromResult(engine.Store.Restores?.Known)")),
     ];
 
     private static Mutant Wrong(string name, string scenario, Edit edit) =>

@@ -39,6 +39,9 @@ internal sealed class Restore(
     /// </summary>
     private readonly string _id = $"restore {RandomNumberGenerator.GetHexString(32)}";
 
+    /// <summary>The id under which the cluster records the restore. All runs that resume it share this id.</summary>
+    private Guid _restoreId;
+
     private RestoreCounts _done;
     private bool _isResumed;
 
@@ -115,6 +118,7 @@ internal sealed class Restore(
             terminal.Error.WriteLine("Resuming the unfinished restore. Only the keys that are missing are sent.");
         }
         restore ??= await PlanAsync(floor, cancellation);
+        _restoreId = restore.Id;
         _reservesLocks = !isOwn || restore.Blocked.Count > 0;
         string? refusal;
         var hasBegun = false;
@@ -366,7 +370,7 @@ internal sealed class Restore(
             totals = totals.With(entry);
         }
         BackupCodec.Write(records, new BackupItem.End(totals, 0));
-        var request = new KvRequest(HttpMethod.Post, "/_/restore")
+        var request = new KvRequest(HttpMethod.Post, $"/_/restore?id={_restoreId:N}")
         {
             Body = records.WrittenMemory,
             ContentType = Value.Binary,
@@ -379,6 +383,7 @@ internal sealed class Restore(
         if (reply.Status == 413 && part.Wanted.Count / 2 is > 0 and var half)
             return await SendAsync(part with { Wanted = part.Wanted[..half] }, order, cancellation)
                 + await SendAsync(part with { Wanted = part.Wanted[half..], Entries = 0 }, order, cancellation);
+        if (reply.Status == 409) throw new CliException(ExitCode.ConditionFailed, ProblemText.Describe(reply));
         if (!reply.Succeeded) throw StoreClient.FailureOf(reply);
         var counts = JsonSerializer.Deserialize(reply.Body.Span, RestoreJson.Default.RestoreCounts);
         return counts with

@@ -17,7 +17,7 @@ internal static class RestoreScenarios
     public static IEnumerable<Action<TransactionScript>> All =>
     [
         AnUnfinishedRestoreBlocksEveryNode, AnUnfinishedRestoreBlocksTransactions, ARestoredSequenceSkipsAhead,
-        OnlyAFinishedRestoreAdmitsItsClients,
+        OnlyAFinishedRestoreAdmitsItsClients, NoNodeTakesAPartOfAnEndedRestore,
     ];
 
     private static void Begin(TransactionScript s) =>
@@ -81,6 +81,26 @@ internal static class RestoreScenarios
         Refusal? Check(ShellNode node) => s.Do(node, async host =>
             await new StoreEngine(host.Store, host.Watches, host.Ids, new(), host.StoreTime)
                 .CheckDataIdAsync(Saved, application: null));
+    }
+
+    /// <summary>C misses the end of the restore.</summary>
+    private static void NoNodeTakesAPartOfAnEndedRestore(TransactionScript s)
+    {
+        Begin(s);
+        foreach (var node in s.World.Nodes) Expect(null, Check(node), $"the refusal of a timely part at {node.Id}");
+        s.World.Cut(s.C.Id, s.A.Id);
+        s.World.Cut(s.C.Id, s.B.Id);
+        s.Pass(2 * Suspicion);
+        Finish(s);
+        Expect(true, Check(s.C) is Refusal.Unavailable, "the node that is cut off refuses a late part");
+        s.World.Heal();
+        s.Until("C is back", () => s.C.Host!.IsReady);
+        foreach (var node in s.World.Nodes)
+            Expect(true, Check(node) is Refusal.RestoreConflict, $"{node.Id} refuses a late part");
+
+        Refusal? Check(ShellNode node) => s.Do(node, async host =>
+            await new StoreEngine(host.Store, host.Watches, host.Ids, new(), host.StoreTime)
+                .CheckUnfinishedAsync(Whole.Id, default));
     }
 
     private static Outcome Push(TransactionScript s) => s.Call<Outcome>(engine =>
