@@ -5,7 +5,7 @@ using OrleansKv.Client.Tests.Support;
 
 namespace OrleansKv.Client.Tests;
 
-/// <remarks>docs/client.md, Cache.</remarks>
+/// <remarks>docs/integrations.md, Cache.</remarks>
 public sealed class CacheClockTests
 {
     [Theory]

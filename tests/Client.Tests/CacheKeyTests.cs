@@ -8,7 +8,7 @@ using OrleansKv.DistributedLock;
 
 namespace OrleansKv.Client.Tests;
 
-/// <summary>Every string is a key, also with an application's lower limit. docs/client.md, Cache.</summary>
+/// <summary>Every string is a key, also with an application's lower limit. docs/integrations.md, Cache.</summary>
 public sealed class CacheKeyTests : IAsyncLifetime
 {
     private static readonly string[] Texts =

@@ -5,7 +5,7 @@ using OrleansKv.Client.Tests.Support;
 namespace OrleansKv.Client.Tests;
 
 /// <summary>The cache while its store is down, under fake time: it must cost its callers little.</summary>
-/// <remarks>docs/client.md, Cache.</remarks>
+/// <remarks>docs/integrations.md, Cache.</remarks>
 public sealed class CacheOutageTests : IDisposable
 {
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(1);

@@ -9,7 +9,7 @@ internal static class Plots
     public static IReadOnlyList<string> Write(Options options, ResultBook book)
     {
         if (book.Kills.Count == 0) return [];
-        var folder = Path.Combine(options.IsQuick ? options.Home : options.Root, "docs");
+        var folder = Path.Combine(options.Home, "results");
         Directory.CreateDirectory(folder);
         var path = Path.Combine(folder, "node-kill.svg");
         File.WriteAllText(path, NodeKill(book));

@@ -6,7 +6,7 @@ namespace OrleansKv;
 
 /// <summary>
 /// The value stored under a grain state's key if the state exceeds the value limit: either the compressed state, or a
-/// reference to its chunks. docs/large-states.md describes the format.
+/// reference to its chunks. docs/internals/providers.md describes the format.
 /// </summary>
 /// <param name="Length">The length of the serialized state.</param>
 /// <param name="Checksum">CRC-32C of the serialized state.</param>

@@ -25,7 +25,7 @@ internal sealed record WordHelp(
     public bool TakesValue => Usage.Contains(" value", StringComparison.Ordinal) || Name == "TXN";
 }
 
-/// <summary>The prompt's commands, for help and completion; docs/cli.md has the same list.</summary>
+/// <summary>The prompt's commands, for help and completion.</summary>
 internal static class Vocabulary
 {
     private static readonly string[] Conditions = [.. ConditionOption.All.Select(option => option.Word)];

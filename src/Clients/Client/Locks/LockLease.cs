@@ -7,7 +7,7 @@ namespace OrleansKv.Client;
 public sealed class LockLease : IAsyncDisposable
 {
     /// <summary>
-    /// The most leases in a process that watch their holder key. A node serves only 1,000 watches for all purposes.
+    /// The most leases in a process that watch their holder key. A node limits its watches, which serve all purposes.
     /// Further leases notice a deletion at their next renewal.
     /// </summary>
     private const int MaxWatching = 100;
