@@ -13,6 +13,9 @@ internal static class LockCodec
     /// <summary>A flag in the slot byte of a lock: its <see cref="KeyLock.Span"/> follows.</summary>
     private const byte HasSpan = 0x80;
 
+    /// <summary>The usual size of a write in a commit record, without its value: room to reserve for it.</summary>
+    private const int UsualWriteBytes = 160;
+
     private enum Kind : byte
     {
         Read = 0,
@@ -91,8 +94,9 @@ internal static class LockCodec
     /// <returns>The encoded record; null if the writes exceed its size limit.</returns>
     public static Value? WriteRecord(IReadOnlyDictionary<Key, LockedWrite> writes)
     {
-        if (writes.Sum(write => (long)(write.Value.Value?.Bytes.Length ?? 0)) > Limits.TransactionBytes) return null;
-        var to = new ByteWriter();
+        var valueBytes = writes.Sum(write => (long)(write.Value.Value?.Bytes.Length ?? 0));
+        if (valueBytes > Limits.TransactionBytes) return null;
+        var to = new ByteWriter((int)valueBytes + (writes.Count * UsualWriteBytes));
         foreach (var (key, write) in writes)
         {
             EntryCodec.Write(to, key);

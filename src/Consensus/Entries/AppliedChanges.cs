@@ -66,6 +66,19 @@ internal sealed class AppliedChanges : IEnumerable<AppliedChange>, IEquatable<Ap
             Math.Max(LatestTime, change.SentBy));
     }
 
+    /// <summary>Decodes only the change with the highest revision; null if the list is empty.</summary>
+    /// <param name="withValue">Whether to copy the value that the change returned.</param>
+    public AppliedChange? Newest(bool withValue)
+    {
+        var from = new ByteReader(_bytes.Span);
+        while (from.Remaining > 0)
+        {
+            var start = from;
+            if (ReadOne(ref from, withValue: false).Revision == HighestRevision) return ReadOne(ref start, withValue);
+        }
+        return null;
+    }
+
     public AppliedChange? Find(OperationId id) => Find(_bytes.Span, id);
 
     internal static AppliedChange? Find(ReadOnlySpan<byte> encoded, OperationId id)

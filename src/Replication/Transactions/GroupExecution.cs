@@ -20,7 +20,7 @@ internal sealed class GroupExecution(
         new Outcome.Unknown("The commit was sent, and no majority of the replicas answered in time.");
 
     private Entry[] _entries = new Entry[group.Keys.Count];
-    private Task<Proposed>[] _locks = new Task<Proposed>[group.Keys.Count];
+    private Task<Outcome>[] _locks = new Task<Outcome>[group.Keys.Count];
 
     /// <summary>Completes with null when all locks are held, or with the reason why the execution gives up.</summary>
     private volatile TaskCompletionSource<Setback?> _locked = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -39,7 +39,7 @@ internal sealed class GroupExecution(
     public async Task RunAsync(Deadline deadline)
     {
         executions.Begin(slot.Execution, () => _locked.TrySetResult(new(null, ExecutionEnd.Conflict)));
-        for (var i = 0; i < _locks.Length; i++) _locks[i] = LockOrFailAsync(i, deadline);
+        for (var i = 0; i < _locks.Length; i++) _locks[i] = LockAsync(i, deadline);
         var decided = new List<GroupMember>();
         Outcome? result = null;
         try
@@ -105,16 +105,23 @@ internal sealed class GroupExecution(
         Array.Resize(ref _locks, group.Keys.Count);
         _missing = group.Keys.Count - held;
         _locked = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        for (var i = held; i < _locks.Length; i++) _locks[i] = LockOrFailAsync(i, deadline);
+        for (var i = held; i < _locks.Length; i++) _locks[i] = LockAsync(i, deadline);
         return _locked.Task;
     }
 
     /// <summary>Locks a key, and passes an exception to the execution, which would otherwise wait forever.</summary>
-    private async Task<Proposed> LockOrFailAsync(int index, Deadline deadline)
+    private async Task<Outcome> LockAsync(int index, Deadline deadline)
     {
         try
         {
-            return await LockAsync(index, deadline);
+            var take = new LockStep.Take(group.LockOf(index, slot.Execution));
+            var (result, entry) =
+                await ownerClient.StepAsync(group.Keys[index], take, deadline, () => !_locked.Task.IsCompleted);
+            if (result is not Outcome.Committed || entry is null || entry.Lock != take.Lock)
+                _locked.TrySetResult(new(FailureOf(result), ExecutionEnd.Aborted, group.Keys[index]));
+            else
+                AddLocked(index, entry);
+            return result;
         }
         catch (Exception e)
         {
@@ -123,13 +130,10 @@ internal sealed class GroupExecution(
         }
     }
 
-    private async Task<Proposed> LockAsync(int index, Deadline deadline)
+    /// <summary>Keeps the entry of a locked key, unless the keys together are too large.</summary>
+    private void AddLocked(int index, Entry entry)
     {
-        var take = new LockStep.Take(group.LockOf(index, slot.Execution));
-        var proposed = await ownerClient.StepAsync(group.Keys[index], take, deadline, () => !_locked.Task.IsCompleted);
-        if (proposed is not { Result: Outcome.Committed, Entry: { } entry } || entry.Lock != take.Lock)
-            _locked.TrySetResult(new(FailureOf(proposed.Result), ExecutionEnd.Aborted, group.Keys[index]));
-        else if (Interlocked.Add(ref _valueBytes, entry.Value?.Bytes.Length ?? 0) > First.MaxValueBytes)
+        if (Interlocked.Add(ref _valueBytes, entry.Value?.Bytes.Length ?? 0) > First.MaxValueBytes)
             _locked.TrySetResult(new(TransactionRules.TooMuchRead(First), ExecutionEnd.Aborted));
         else if (Interlocked.Add(ref _entryBytes, entry.Bytes) > First.MaxLockedBytes)
             _locked.TrySetResult(new(TransactionRules.TooMuchLocked(First), ExecutionEnd.Aborted));
@@ -138,7 +142,6 @@ internal sealed class GroupExecution(
             _entries[index] = entry.WithoutPast();
             if (Interlocked.Decrement(ref _missing) == 0) _locked.TrySetResult(null);
         }
-        return proposed with { Entry = null };
     }
 
     /// <summary>
@@ -204,7 +207,7 @@ internal sealed class GroupExecution(
     /// Releases one key, which also cancels a waiting lock request. If the release overtook that request, it is sent
     /// once more.
     /// </summary>
-    private async Task<bool> ReleaseAsync(Key key, Task<Proposed> locking, LockedWrite? write)
+    private async Task<bool> ReleaseAsync(Key key, Task<Outcome> locking, LockedWrite? write)
     {
         var isUnderWay = !locking.IsCompleted;
         var release = new LockStep.Release(slot.Execution, write)
@@ -212,7 +215,7 @@ internal sealed class GroupExecution(
             CanWait = group.IsIsolated,
         };
         var released = await ownerClient.StepAsync(key, release, clock.Deadline);
-        if (isUnderWay && (await locking).Result is Outcome.Committed)
+        if (isUnderWay && await locking is Outcome.Committed)
             released = await ownerClient.StepAsync(key, release, clock.Deadline);
         return released.Result is Outcome.Committed;
     }

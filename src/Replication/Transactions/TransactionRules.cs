@@ -27,7 +27,7 @@ internal static class TransactionRules
 
     public static KeyState StateOf(Entry? entry, long epoch)
     {
-        var last = entry is { Applied.Count: > 0 } ? entry.Applied.MaxBy(applied => applied.Revision) : default;
+        var last = entry?.Applied.Newest(withValue: entry.IsTombstone) ?? default;
         return new(
             entry?.Value, entry?.Revision ?? 0, new(entry is { IsTombstone: false } ? entry.ExpiresAt : 0),
             new(epoch, entry is null or { IsBlank: true } ? 0 : entry.Revision))
