@@ -39,6 +39,27 @@ internal sealed record ReleasedProgram(string Node, string Command, string? Http
             Built(3, "OrleansKv.OrleansClient.dll"));
     }
 
+    /// <summary>Builds Upgrades/ReleasedClient against the clients of a commit that has been built.</summary>
+    /// <returns>The path of the program.</returns>
+    public static async Task<string> BuildTourAsync(string commit)
+    {
+        var folder = Directory.CreateDirectory(Path.Combine(SourcesOf(commit), "samples", "Tour")).FullName;
+        await File.WriteAllTextAsync(Path.Combine(folder, "Tour.csproj"), $"""
+            <Project Sdk="Microsoft.NET.Sdk">
+              <PropertyGroup>
+                <OutputType>Exe</OutputType>
+                <UseAppHost>false</UseAppHost>
+              </PropertyGroup>
+              <ItemGroup>
+                <Compile Include="{Repository.Root}/tests/Process.Tests/Upgrades/ReleasedClient/*.cs" />
+                <ProjectReference Include="../../src/Client.Orleans/Client.Orleans.csproj" />
+              </ItemGroup>
+            </Project>
+            """);
+        await CompileAsync(folder);
+        return Path.Combine(folder, "bin/Debug/net10.0/OrleansKv.Tour.dll");
+    }
+
     /// <summary>Runs its kv, which starts its nodes.</summary>
     public Task<ProgramRun> TryKvAsync(string home, string words, string input = "") => ProgramRun.EndAsync(
         new("dotnet", [Command, .. words.Split(' ')]) { Environment = { ["KV_HOME"] = home, ["KV_NODE_DLL"] = Node } },
@@ -94,13 +115,15 @@ internal sealed record ReleasedProgram(string Node, string Command, string? Http
         var solution = Path.Combine(sources, "released.slnx");
         var projects = Projects.Select(project => $"<Project Path='{project}/{Path.GetFileName(project)}.csproj' />");
         await File.WriteAllTextAsync(solution, $"<Solution>{string.Concat(projects)}</Solution>");
-        // The first release asks for a version of Orleans that is no longer served.
-        await RunAsync(
-            "dotnet", "build", solution, "-v", "quiet", "--nologo", "-p:OrleansVersion=10.4.2", "-p:NuGetAudit=false",
-            "-p:RunAnalyzers=false", "-p:EnforceCodeStyleInBuild=false", "-p:TreatWarningsAsErrors=false",
-            "-p:RollForward=Major");
+        await CompileAsync(solution);
         await File.WriteAllTextAsync(Path.Combine(sources, "built"), "");
     }
+
+    // The first release asks for a version of Orleans that is no longer served.
+    private static Task CompileAsync(string project) => RunAsync(
+        "dotnet", "build", project, "-v", "quiet", "--nologo", "-p:OrleansVersion=10.4.2", "-p:NuGetAudit=false",
+        "-p:RunAnalyzers=false", "-p:EnforceCodeStyleInBuild=false", "-p:TreatWarningsAsErrors=false",
+        "-p:RollForward=Major");
 
     private static async Task RunAsync(string program, params string[] arguments) =>
         Succeeded(await ProgramRun.EndAsync(new ProcessStartInfo(program, arguments), within: LongestBuild));
