@@ -4,7 +4,7 @@
 Runs three nodes, with a relay between A and B, writes the keys that FixtureTests expects, and kills the nodes. COMMAND
 runs before that, with the connection string of the membership in place of {}.
 """
-import json, shutil, socket, subprocess, sys, tempfile, threading, time, urllib.request, uuid
+import glob, gzip, json, os, shutil, socket, subprocess, sys, tempfile, threading, time, urllib.request, uuid
 
 program, folder, command = sys.argv[1], sys.argv[2], sys.argv[3:]
 home = tempfile.mkdtemp()
@@ -49,9 +49,13 @@ def start(name):
     return subprocess.Popen(["dotnet", program, *arguments], stdout=subprocess.DEVNULL)
 
 
-def send(method, target, body=None, kind="text/plain", age=None, has_id=True):
-    """Repeats the request until the cluster takes it."""
-    headers = {"Content-Type": kind} | ({"Idempotency-Key": str(uuid.uuid4())} if has_id else {})
+def send(method, target, body=None, kind="text/plain", age=None, has_id=True, receipt=None):
+    """Repeats the request until the cluster takes it. RECEIPT is an idempotency key that keeps a receipt."""
+    headers = {"Content-Type": kind}
+    if receipt:
+        headers["Idempotency-Key"] = receipt
+    elif has_id:
+        headers |= {"Idempotency-Key": str(uuid.uuid4()), "Idempotency-Receipt": "none"}
     if age:
         headers["Idempotency-Age"] = age
     for _ in range(300):
@@ -106,6 +110,19 @@ try:
                 send("GET", key)
         send("GET", "_/keys?count=true")
         send("GET", "_/backup?snapshot")
+    if level >= 6:
+        for job in b"dead", b"claimed", b"due":
+            send("POST", "_/push?prefix=mail/", job)
+        send("POST", "_/push?prefix=mail/&delay=600000", b"delayed")
+        send("POST", "_/nack?receipt=" + json.loads(send("POST", "_/claim?prefix=mail/&maxAttempts=1"))["receipt"])
+        claim = json.loads(send("POST", "_/claim?prefix=mail/&lease=300"))
+        send("POST", f"_/extend?receipt={claim['receipt']}&lease=600000")
+        send("POST", "paid?op=increment&by=7", receipt="payment")
+        send("PUT", "_/history/policies?prefix=audited/&count=1", receipt="policy")
+        puts = [{"op": "put", "key": f"batch/{i}", "value": i} for i in range(20)]
+        send("POST", "_/batch", json.dumps({"operations": puts}).encode(), "application/json", has_id=False)
+        send("GET", "_/keys?consistency=snapshot")
+        send("PUT", "last", b"only in the log")
     send("GET", "_/keys")
     if command:
         subprocess.run([members if word == "{}" else word for word in command], check=True)
@@ -117,6 +134,10 @@ finally:
 
 unwanted = shutil.ignore_patterns("LOG*", "LOCK", "OPTIONS-*", "store.lock", "store.ballast", "*-shm")
 shutil.copytree(f"{home}/A", f"{folder}/data", ignore=unwanted)
+for segment in glob.glob(f"{folder}/data/store/*.wal"):  # mostly zeros, because each commit takes a whole page
+    with open(segment, "rb") as plain, open(f"{segment}.gz", "wb") as packed:
+        packed.write(gzip.compress(plain.read(), mtime=0))
+    os.remove(segment)
 asked, answered = max((c for c in connections if b"orleanskv-frames" in c[1]), key=lambda c: len(c[0]))
 head, _, rest = next(c[0] for c in reversed(connections) if c[0].startswith(b"POST")).partition(b"\r\n\r\n")
 length = int(head.lower().split(b"content-length: ")[1].split(b"\r")[0])

@@ -1,8 +1,10 @@
+using System.IO.Compression;
 using System.IO.Pipelines;
 using System.Net;
 using System.Text;
 using OrleansKv.Consensus;
 using OrleansKv.Consensus.Binary;
+using OrleansKv.Consensus.Codec;
 using OrleansKv.Hosting.Network;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Storage;
@@ -22,6 +24,7 @@ public sealed class FixtureTests
     [InlineData("level-3", 3)]
     [InlineData("level-4", 4)]
     [InlineData("level-5", 5)]
+    [InlineData("level-6", 6)]
     public void The_data_folder_of_a_killed_node_opens_whole(string format, int level)
     {
         using var folder = CopyOf(format);
@@ -73,6 +76,66 @@ public sealed class FixtureTests
     }
 
     [Fact]
+    public void A_folder_of_level_6_keeps_its_jobs_in_every_state()
+    {
+        using var folder = CopyOf("level-6");
+        using var store = RocksStore.Open(folder.Path, NodeId.Parse("A"));
+        var values = Entries(store, "mail/").Where(row => !row.Entry.IsTombstone).ToDictionary(
+            row => row.Key, row => Encoding.UTF8.GetString(row.Entry.Value!.Bytes.Span));
+        var jobs = values.Keys.Select(JobKey.Parse).OfType<JobKey>().OrderBy(job => job.Folder).ToList();
+
+        Assert.Equal("due", values[SequenceKeys.KeyAt("mail/", 3)]);
+        Assert.Equal(
+            [(JobFolder.Delayed, 0, "delayed"), (JobFolder.Claimed, 1, "claimed"), (JobFolder.Dead, 1, "dead")],
+            jobs.Select(job => (job.Folder, job.Attempts, values[job.Key.Text])));
+        Assert.Contains(jobs[1].ExtensionKey.Text, values.Keys);
+    }
+
+    [Fact]
+    public void A_folder_of_level_6_keeps_its_receipts()
+    {
+        using var folder = CopyOf("level-6");
+        using var store = RocksStore.Open(folder.Path, NodeId.Parse("A"));
+        var paid = Key.From("paid");
+        var receipt = store.Read(ReceiptKeys.Of(IdempotencyKeys.ToOperationId(paid, "payment"), [paid]))!.Entry!;
+        var answer = new ByteReader(Assert.Single(receipt.Applied).Value!.Bytes.Span);
+
+        Assert.Equal(7, Assert.IsType<Outcome.Committed>(OutcomeCodec.ReadWrite(ref answer)).Number);
+        Assert.NotNull(Assert.Single(Entries(store, "_/membership/.commands/")).Entry.Value);
+    }
+
+    [Fact]
+    public void A_folder_of_level_6_has_commits_that_are_only_in_its_write_ahead_log()
+    {
+        using var whole = CopyOf("level-6");
+        using var erased = CopyOf("level-6");
+        foreach (var segment in Directory.GetFiles(erased["store"], "*.wal"))
+        {
+            var bytes = File.ReadAllBytes(segment);
+            bytes.AsSpan(SegmentFormat.FirstRecord).Clear();
+            File.WriteAllBytes(segment, bytes);
+        }
+        using var withLog = RocksStore.Open(whole.Path, NodeId.Parse("A"));
+        using var withoutLog = RocksStore.Open(erased.Path, NodeId.Parse("A"));
+
+        Assert.Equal("only in the log"u8, withLog.Read(Key.From("last"))!.Entry!.Value!.Bytes.Span);
+        Assert.Null(withoutLog.Read(Key.From("last")));
+        Assert.NotNull(withoutLog.Loss);
+    }
+
+    [Fact]
+    public async Task Messages_of_level_6_are_read_and_written_as_they_were_sent()
+    {
+        var hello = Read("level-6", "hello.bin");
+        Assert.Equal(hello, Hello.Decode(hello).Encode());
+        var requests = await RecodeAsync(Read("level-6", "requests.bin"), (ref from, to) =>
+            PeerRequestCodec.Write(to, PeerRequestCodec.Read(ref from, 0)));
+        var replies = await RecodeAsync(Read("level-6", "replies.bin"), (ref from, to) =>
+            PeerReplyCodec.Write(to, PeerReplyCodec.Read(ref from)));
+        Assert.InRange(Math.Min(requests, replies), 10, 10_000);
+    }
+
+    [Fact]
     public async Task Messages_of_the_first_release_are_refused_by_their_version()
     {
         var hello = Assert.Throws<CodecException>(() => Hello.Decode(Read("sqlite-2", "hello.bin")));
@@ -103,9 +166,43 @@ public sealed class FixtureTests
         {
             var target = copy[Path.GetRelativePath(source, file)];
             Directory.CreateDirectory(Path.GetDirectoryName(target)!);
-            File.Copy(file, target);
+            if (Path.GetExtension(file) == ".gz") Unpack(file, Path.ChangeExtension(target, null));
+            else File.Copy(file, target);
         }
         return copy;
+    }
+
+    private static void Unpack(string file, string target)
+    {
+        using var packed = new GZipStream(File.OpenRead(file), CompressionMode.Decompress);
+        using var plain = File.Create(target);
+        packed.CopyTo(plain);
+    }
+
+    private static IEnumerable<(string Key, Entry Entry)> Entries(RocksStore store, string prefix) =>
+        from changed in store.Changes(since: 0, limit: 1000)
+        where changed.Key.Text.StartsWith(prefix, StringComparison.Ordinal)
+        let entry = store.Read(changed.Key)?.Entry
+        where entry is not null
+        select (changed.Key.Text, entry);
+
+    private delegate void Recode(ref ByteReader from, ByteWriter to);
+
+    /// <summary>Checks that each message of a stream is written again with the same bytes.</summary>
+    /// <returns>The number of messages.</returns>
+    private static async Task<int> RecodeAsync(byte[] stream, Recode recode)
+    {
+        var count = 0;
+        var first = new ByteReader(stream.AsSpan(8));
+        await new FrameReader(FrameIdentity.Read(ref first), _ => { }, (long _, ref ByteReader from) =>
+        {
+            var (before, again) = (from.Remaining, new ByteWriter());
+            recode(ref from, again);
+            Assert.Equal(before - from.Remaining, again.Written.Length);
+            Assert.True(stream.AsSpan().IndexOf(again.Written) >= 0, Convert.ToHexString(again.Written));
+            count++;
+        }).RunAsync(Pipe(stream), CancellationToken.None);
+        return count;
     }
 
     private static PipeReader Pipe(byte[] bytes) => PipeReader.Create(new System.Buffers.ReadOnlySequence<byte>(bytes));
