@@ -1,6 +1,6 @@
 namespace OrleansKv.Runner.Report;
 
-/// <summary>The plot of docs/ about a killed node.</summary>
+/// <summary>Draws the latency during the kill of a node.</summary>
 internal static class Plots
 {
     private static readonly Dictionary<string, int> Colours = new() { ["store"] = 1, ["etcd"] = 2 };

@@ -36,7 +36,7 @@ internal sealed class OverloadPart(Options options)
         if (options.IsWithoutSilos) throw new BenchException("The Orleans client needs nodes with silos");
         if (options.Systems.Contains(Clusters.Store)) await MeasureStoreAsync();
         if (options.Systems.Contains(Clusters.EtcdGrpc)) await MeasureEtcdAsync();
-        var folder = Directory.CreateDirectory(Path.Combine(options.IsQuick ? options.Home : options.Root, "docs"));
+        var folder = Directory.CreateDirectory(Path.Combine(options.Home, "results"));
         var path = Path.Combine(folder.FullName, "overload.svg");
         (double, string)[] ticks =
             [.. Enumerable.Range(0, (int)Factors[^1] + 1).Select(i => (i / Factors[^1], $"{i}"))];
