@@ -43,7 +43,7 @@ internal static class FailedWriteMutants
             new(typeof(AbsentVoters), "Find", "quorum.Members - reached", "reached - reached")),
         Wrong("the survivors end only share terms", "AWriteUnderTheTermOfOneKeyStaysFailed",
             new(typeof(PreparedTerms), "Note", "Note(prepare.Ballot);", "Note(prepare.Ballot with { Counter = 1 });")),
-        Wrong("the survivors forget their promises in a restart", "TheWritesOfACrashedClusterStayFailed",
+        Wrong("the survivors forget their promises in a restart", "PromisesFromBeforeARestartAreSealed",
             new(typeof(Reconciler), "SealAbove", "_promisedBeforeStart?.Counter ?? 0", "0")),
         Wrong("a promise does not say how far its replica is reconciled", "OneSurvivorRulesOutAFailedWrite",
             new(typeof(Acceptor), "OnPrepare", "Reconciled = state.Reconciled", "Reconciled = Ballot.None")),
@@ -55,7 +55,9 @@ internal static class FailedWriteMutants
         Wrong("a returning replica is reconciled with its failed writes", "AClaimDoesNotBuildOnAFailedWrite",
             new(typeof(StrandedRows), "RepairAsync", "reconciled <= own", "reconciled >= own")),
         Wrong("a voter that is heard is never absent", "ANodeThatIsHeardButNotReachedIsSealedOnce",
-            new(typeof(AbsentVoters), "Find", "!known.Contains(node) || ", "known.Contains(node) && ")),
+            new(typeof(AbsentVoters), "Find", "silent : quorum.Members", "silent : silent")),
+        Wrong("the survivors end only the terms of the absent voter", "AWriteThatOnlyAnAbsentPeerStoredStaysFailed",
+            new(typeof(AbsentVoters), "Find", "silent : quorum.Members", "silent : _unreached")),
     ];
 
     private static Mutant Wrong(string name, string scenario, Edit edit) =>

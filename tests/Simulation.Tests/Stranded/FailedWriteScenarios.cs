@@ -25,6 +25,7 @@ internal static class FailedWriteScenarios
         (3, AnAbsentNodeIsSealedOnce), (3, ChangesThatOutlastAPartitionAreAppliedOnce),
         (3, ANodeThatIsHeardButNotReachedIsSealedOnce), (3, ALostRowRulesOutNothing),
         (3, ASealThatNoPeerStoredRulesOutNothing), (3, ANodeThatCannotReconcileDoesNotBuildOnAFailedWrite),
+        (3, AWriteThatOnlyAnAbsentPeerStoredStaysFailed), (3, PromisesFromBeforeARestartAreSealed),
     ];
 
     private static void TheWritesOfACrashedNodeStayFailed(Stage stage) =>
@@ -49,6 +50,21 @@ internal static class FailedWriteScenarios
             stage.Start("BC");
         },
         comeBack: () => stage.Start("A"));
+
+    /// <summary>The survivors get no new share terms, which would lift their seal above all earlier promises.</summary>
+    private static void PromisesFromBeforeARestartAreSealed(Stage stage)
+    {
+        var key = KeysOf(stage, 'B', 1)[0];
+        stage['A'].Host!.Services.Terms.Observe(new(HighCounter, default, 0, 0));
+        stage.Write('A', key, 1);
+        stage.Pass(100);
+        Strand(stage, [(key, Put(stage, 2))], () => stage.Crash("ABC"));
+        stage.World.Loses = request => request is PeerRequest.Protocol(Request.PrepareShare);
+        stage.Start("BC");
+        stage.Pass(Stranding.AWhile);
+        stage.Return();
+        stage.Expect('A', key, 1);
+    }
 
     /// <summary>Strands a put, an increment, a delete and a new key, and reads them at every node.</summary>
     private static void FailEveryKind(Stage stage, Action leave, Action comeBack)
@@ -86,6 +102,39 @@ internal static class FailedWriteScenarios
         StrandAndDecide(stage, key);
         stage.Return();
         stage.Expect('A', key, 1);
+    }
+
+    /// <summary>
+    /// A's disk hangs, so its peers promise its term, and one of them stores its write. Then that peer fails, and A
+    /// restarts without a trace of the term. A is never absent, but its term must end.
+    /// </summary>
+    private static void AWriteThatOnlyAnAbsentPeerStoredStaysFailed(Stage stage)
+    {
+        var keys = KeysOf(stage, 'B', 2);
+        var a = stage['A'];
+        stage.Write('B', keys[0], 1);
+        stage.Pass(100);
+        a.Disk.HangsFor = Stranding.AWhile;
+        stage.Write('B', keys[1], 1); // A's writer waits in this commit
+        stage.Pass(10);
+        a.Host!.Services.Terms.Observe(new(HighCounter, default, 0, 0));
+        var put = Put(stage, 2);
+        var accepts = 0;
+        stage.Strand(
+            host => host.ProposeAsync(keys[0], put),
+            request => request is Request.Accept sent && sent.Key == keys[0] && ++accepts > 1,
+            () => "BC".Any(HasStoredIt));
+        var holder = "BC".Single(HasStoredIt);
+        stage[holder].Crash();
+        a.Disk.HangsFor = 0;
+        stage.Return();
+        stage.Expect('A', keys[0], 1);
+
+        stage[holder].Start();
+        stage.Pass(Stranding.AWhile);
+        foreach (var name in "ABC") stage.Expect(name, keys[0], 1);
+
+        bool HasStoredIt(char name) => stage[name].Disk.Content.Read(keys[0])?.Entry?.Find(put.Id) is not null;
     }
 
     /// <summary>The keys are locked at all replicas, and only A has the commit record.</summary>
@@ -224,12 +273,11 @@ internal static class FailedWriteScenarios
     /// <summary>Cuts A off from C, and changes the first key to 2 at A and B while C's seal is delayed.</summary>
     private static void WriteJustBeforeTheSeal(Stage stage, Key[] keys)
     {
-        // A misses C too. A high share term keeps A's own seal from ending the term in which it writes.
-        var a = stage['A'].Host!.Services;
-        a.Terms.Observe(new(HighCounter, default, 0, 0));
-        a.OwnShare.Term = null;
-        stage.Until("A has a high share term", () => a.OwnShare.Term?.Request.Ballot.Counter > HighCounter);
         foreach (var key in keys) stage.Write('A', key, 1);
+
+        // A misses C too. A promise that only C has made puts C's seal above A's, so C can rule out A's entries.
+        var term = new Ballot(HighCounter, stage['A'].Id, Boot: 0, Seq: 0);
+        stage.Deliver(new Request.Prepare(Key.From("other"), ReplicaState.Initial.Epoch, term), "C");
         stage.World.Loses = IsSeal;
         stage.Split("A", "C");
         stage.Pass(Stranding.AWhile);
