@@ -60,6 +60,7 @@ public sealed class GenericClientTests : ApiTest
                 && call.Target.Contains("prefix=") == call.Target.Contains("all=true"))
                 ends = [400];
             if (call.Target.EndsWith("finished=true", StringComparison.Ordinal)) ends = [409]; // it was just abandoned
+            if (call.Target.StartsWith("/_/restore?id=", StringComparison.Ordinal)) ends = [409]; // it has not begun
             if (HasUnusedParameter(call.Target)) ends = [400];
             Assert.True(ends.Contains(answer.Status), $"{call}: {answer.Status} {answer.Text}");
             count++;

@@ -134,6 +134,18 @@ public sealed class ClaimTests : IDisposable
         Assert.Equal(301, (await DrainAsync(below)).Count);
     }
 
+    [Theory, InlineData("q1", "q10"), InlineData("mail/", "mail/01/")]
+    public async Task The_status_counts_no_job_of_a_queue_between_its_positions(string queue, string other)
+    {
+        await PushAsync(queue);
+        await PushAsync(other);
+        await PushAsync(other);
+        Assert.Equal(1, (await _engine.QueueStatusAsync(Anyone, queue, default)).OrThrow().Due);
+        Assert.Single(await DrainAsync(queue));
+        Assert.Equal(0, (await _engine.QueueStatusAsync(Anyone, queue, default)).OrThrow().Due);
+        Assert.Equal(2, (await _engine.QueueStatusAsync(Anyone, other, default)).OrThrow().Due);
+    }
+
     [Theory, InlineData(false), InlineData(true)]
     public async Task A_take_whose_range_spans_the_heads_gets_neither_a_head_nor_a_delayed_job(bool descending)
     {

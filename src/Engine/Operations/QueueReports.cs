@@ -67,15 +67,16 @@ internal static class QueueReports
         page.Refusal ?? (page.Value.Error is { } error ? new Refusal.Unavailable(error) : null);
 
     /// <summary>
-    /// Counts the jobs that were never delayed or claimed. For a sequence, only its positions count, which needs no
-    /// list of keys. Any other prefix may contain other queues, whose keys are skipped as by a claim.
+    /// Counts the jobs that were never delayed or claimed. For a sequence, only its positions count, which usually
+    /// needs no list of keys. Otherwise the keys are listed, and those of other queues are skipped as by a claim.
     /// </summary>
     /// <returns>The number of jobs, and a range that begins with the first of them.</returns>
     private static async ValueTask<Result<(long Count, ListQuery Range)>> CountNewJobsAsync(
         StoreEngine engine, Caller caller, string queue, CancellationToken cancellation)
     {
         var all = new ListQuery(queue, null, Limits.PageKeys);
-        if (await engine.IsSequenceAsync(caller, queue, cancellation))
+        if (await engine.IsSequenceAsync(caller, queue, cancellation)
+            && await HasOwnRangeAsync(engine, caller, queue, cancellation))
         {
             var range = DueJobs.PositionsIn(queue, all.Limit);
             var counted = await CountAsync(engine, caller, range, cancellation);
@@ -101,6 +102,17 @@ internal static class QueueReports
             while (query.After is not null);
         }
         return (count, first);
+    }
+
+    /// <summary>
+    /// Whether no other sequence has entries between this one's positions. Those of "q10" sort between those of "q1".
+    /// </summary>
+    private static async ValueTask<bool> HasOwnRangeAsync(
+        StoreEngine engine, Caller caller, string queue, CancellationToken cancellation)
+    {
+        var head = SequenceKeys.HeadOf(queue);
+        var longer = new ListQuery(head, null, 1) { From = head + '0', To = head + ':' }; // ':' follows '9'
+        return await engine.ListUncheckedAsync(caller, longer, cancellation) is { Keys: [], Cursor: null, Error: null };
     }
 
     private static async ValueTask<Result<long>> CountAsync(

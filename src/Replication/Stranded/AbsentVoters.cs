@@ -41,8 +41,8 @@ internal sealed class AbsentVoters(ReplicaSet replicas, OperationClock clock)
         _unreached = (quorum.Members - reached).Where(node => IsLongAgo(_reachedAt[node.Number]));
         var silent = _unreached.Where(node => IsLongAgo(_heardAt[node.Number]));
 
-        // A newly absent voter may hold the only copy of another node's write, so every term ends. That happens only
-        // once: the survivors replace their terms after each seal, and would otherwise keep ending the new ones.
+        // A newly absent voter may hold the only copy of another node's write, so every term ends. That happens once
+        // per absence: the survivors replace their terms after each seal, and would otherwise keep ending the new ones.
         return (_unreached - known).IsEmpty ? silent : quorum.Members;
 
         bool IsLongAgo(long time) => now - time >= clock.Timing.Suspicion;
