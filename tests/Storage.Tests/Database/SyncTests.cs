@@ -31,7 +31,8 @@ public sealed class SyncTests : IDisposable
             ["a peer's start"] = new() { Peers = { new(Samples.B, disk, 1, Guid.NewGuid(), 1) } },
             ["a data loss"] = new() { Loss = "the disk is an older copy" },
         };
-        using var store = RocksStore.Open(_folder.Path, Samples.A);
+        // A sweep schedules a compaction, whose flush would move commits from the log to table files at any moment.
+        using var store = RocksStore.Open(_folder.Path, Samples.A, StoreOptions.Default with { Time = new NoTimers() });
         foreach (var (kind, batch) in batches)
         {
             var before = LoggedCommits(store);
@@ -89,5 +90,11 @@ public sealed class SyncTests : IDisposable
         var folder = new LogFolder(_folder.Path);
         Assert.Null(LogReplay.Run(folder, store.Identity.DiskId, store.Log.FlushedCommit, _ => commits++));
         return commits;
+    }
+
+    private sealed class NoTimers : TimeProvider
+    {
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+            base.CreateTimer(_ => { }, state, dueTime, period);
     }
 }
