@@ -189,7 +189,7 @@ public sealed class NodeChangeTests(ITestOutputHelper output) : IAsyncLifetime
         var released = await ReleasedProgram.BuildAsync(ReleasedProgram.Level2);
         await released.KvAsync(_cluster.Home, $"up --detach --ports {_cluster.BasePort}");
         CommandLine.Watch(_cluster.Home);
-        await ImportAsync();
+        await ImportAsync(released);
         var early = await _cluster.RunAsync("node add D");
         Assert.True(early.Code == 1 && early.Error.Contains("upgrade", StringComparison.Ordinal), $"{early}");
 
@@ -208,10 +208,10 @@ public sealed class NodeChangeTests(ITestOutputHelper output) : IAsyncLifetime
     private async Task StartAsync(int nodes)
     {
         await _cluster.OkAsync($"up --detach --nodes {nodes} --ports {_cluster.BasePort}");
-        await ImportAsync();
+        await ImportAsync(ReleasedProgram.Today);
     }
 
-    private Task<string> ImportAsync() => ReleasedProgram.Today.KvAsync(
+    private Task<string> ImportAsync(ReleasedProgram program) => program.KvAsync(
         _cluster.Home, "import -",
         string.Join('\n', Enumerable.Range(0, ManyKeys).Select(i => $$"""{"key":"many/{{i}}","value":{{i}}}""")));
 
