@@ -7,7 +7,7 @@ namespace OrleansKv.Client;
 public sealed class LockLease : IAsyncDisposable
 {
     /// <summary>
-    /// The most leases in a process that watch their holder key. A node limits its watches, which serve all purposes.
+    /// The most leases in a process that watch their holder key. Each counts toward a node's limit on watches.
     /// Further leases notice a deletion at their next renewal.
     /// </summary>
     private const int MaxWatching = 100;
