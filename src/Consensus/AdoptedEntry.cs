@@ -2,11 +2,14 @@ namespace OrleansKv.Consensus;
 
 /// <summary>
 /// Collects a prepare's promises and adopts the entry with the highest accepted ballot (rule R6), unless a reconciled
-/// replica rules that entry out (rule R191).
+/// replica rules that entry out (rules R191 and R193).
 /// </summary>
 internal sealed class AdoptedEntry
 {
     private ReportedEntry _best;
+
+    /// <summary>The highest ballot that a promise has reported as accepted, and the replicas that hold it.</summary>
+    private (Ballot Accepted, NodeSet Holders) _highest;
 
     /// <summary>The ballot of <see cref="Entry"/>.</summary>
     public Ballot Accepted => _best.Accepted;
@@ -20,11 +23,26 @@ internal sealed class AdoptedEntry
     /// </summary>
     public long HighestRevision { get; private set; }
 
+    /// <summary>Whether an entry with a higher ballot than the adopted one is ruled out.</summary>
+    public bool PassesOverAnEntry => _highest.Accepted > Accepted;
+
     public void Clear()
     {
         _best = default;
+        _highest = default;
         Entry = null;
         HighestRevision = 0;
+    }
+
+    /// <summary>Adds a voter's promise. The last one that a prepare needs may show that an entry is chosen.</summary>
+    public void AddVote(NodeId from, Reply.Promise promise, Quorum quorum)
+    {
+        if (promise.Accepted > _highest.Accepted) _highest = (promise.Accepted, default);
+        if (promise.Accepted == _highest.Accepted) _highest.Holders = _highest.Holders.With(from);
+
+        // An entry on a majority is chosen. A replica that rules it out has lost a row, and is ignored (rule R193).
+        if (PassesOverAnEntry && quorum.IsMet(_highest.Holders)) _best = default;
+        Add(promise);
     }
 
     public void Add(Reply.Promise promise)

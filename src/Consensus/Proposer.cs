@@ -285,12 +285,26 @@ internal sealed class Proposer(
         if (round != _round || _phase is Phase.Idle or Phase.BackingOff) return;
         var yes = IsYes(reply);
         if (!_tally.Add(from, yes)) return;
-        if (yes && reply is Reply.Promise promise) _adopted.Add(promise);
+        if (yes && reply is Reply.Promise promise) _adopted.AddVote(from, promise, _tally.Quorum);
         if (yes && from == _ballot.Node) _replaced = null;
         if (IsRefusal(reply)) _refusals++;
         _isCleared |= reply is Reply.StaleEpoch;
-        if (_tally.IsWon) Won(now);
+        if (IsRulingOut) AwaitAllVoters(now);
+        else if (_tally.IsWon) Won(now);
         else if (_tally.IsLost && !AwaitsLastRefusal()) Lost(now);
+    }
+
+    /// <summary>Whether a majority has promised, but one of its replicas rules out the entry of another.</summary>
+    private bool IsRulingOut => _phase == Phase.Preparing && _tally.IsWon && _adopted.PassesOverAnEntry;
+
+    /// <summary>
+    /// Rules out an entry only once every voter has answered (rule R193). Only the other voters can tell a failed write
+    /// from an entry that the reconciled replica has lost. A rejection shows no entry, so the prepare is repeated.
+    /// </summary>
+    private void AwaitAllVoters(long now)
+    {
+        if (_isContested) Lost(now);
+        else if (_tally.IsComplete) Won(now);
     }
 
     /// <summary>
@@ -322,6 +336,7 @@ internal sealed class Proposer(
         _lockWait?.Tick(now);
         if (now < _wakeAt) return;
         if (_phase == Phase.BackingOff) Begin(now);
+        else if (IsRulingOut) Won(now); // a silent minority must not block the key
         else Lost(now);
     }
 

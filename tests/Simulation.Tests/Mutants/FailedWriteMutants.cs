@@ -8,7 +8,7 @@ using OrleansKv.Simulation.Stranded;
 
 namespace OrleansKv.Simulation.Mutants;
 
-/// <summary>Wrong ways to decide the unfinished writes of an absent node (rules R190 to R192).</summary>
+/// <summary>Wrong ways to decide the unfinished writes of an absent node (rules R190 to R193).</summary>
 internal static class FailedWriteMutants
 {
     public static IEnumerable<Mutant> All => [.. LosingWrites, .. RevivingWrites];
@@ -34,6 +34,12 @@ internal static class FailedWriteMutants
                 "new Request.AskEpoch()")),
         Wrong("a lost row rules out the copy of a replica that is reconciled as far", "ALostRowRulesOutNothing",
             new(typeof(ReportedEntry), "RulesOut", " && other.Reconciled < Reconciled", "")),
+        Wrong("the first majority rules out an entry", "ALostRowIsKeptWhenAPeerHasJustReturned",
+            new(typeof(Proposer), "AwaitAllVoters", "_tally.IsComplete", "_tally.IsWon")),
+        Wrong("an entry on a majority is ruled out", "ALostRowIsKeptWhenOnlyItsReplicaIsReconciled",
+            new(typeof(AdoptedEntry), "AddVote", "_best = default;", "_best = _best with { };")),
+        Wrong("a rejection helps to rule out an entry", "ALostRowIsKeptWhenTheLastVoterRejects",
+            new(typeof(Proposer), "AwaitAllVoters", "if (_isContested) Lost(now); else", "")),
     ];
 
     /// <summary>Each of these lets a failed write take effect long afterward.</summary>
@@ -47,6 +53,8 @@ internal static class FailedWriteMutants
             new(typeof(Reconciler), "SealAbove", "_promisedBeforeStart?.Counter ?? 0", "0")),
         Wrong("a promise does not say how far its replica is reconciled", "OneSurvivorRulesOutAFailedWrite",
             new(typeof(Acceptor), "OnPrepare", "Reconciled = state.Reconciled", "Reconciled = Ballot.None")),
+        Wrong("ruling out an entry needs every voter", "AHungVoterDoesNotKeepAFailedWriteUndecided",
+            new(typeof(Proposer), "Tick", "else if (IsRulingOut) Won(now);", "")),
         Wrong("a backup takes a failed write", "ABackupLeavesOutAFailedWrite",
             new(typeof(SnapshotMerge), "Newest", "pages[i].Reconciled", "Ballot.None")),
         Wrong("a share term is used with a failed write in its rows",

@@ -7,12 +7,15 @@ using static OrleansKv.Simulation.Shells.TransactionScript;
 namespace OrleansKv.Simulation.Stranded;
 
 /// <summary>
-/// The survivors of a node decide its unfinished writes, and lose no finished one in doing so (rules R190 to R192).
+/// The survivors of a node decide its unfinished writes, and lose no finished one in doing so (rules R190 to R193).
 /// </summary>
 internal static class FailedWriteScenarios
 {
     /// <summary>A ballot counter far above those that a new cluster uses.</summary>
     private const long HighCounter = 1000;
+
+    /// <summary>Milliseconds by which an answer comes after the others, but well within the round.</summary>
+    private const int Late = 100;
 
     public static readonly (int Voters, Action<Stage> Play)[] All =
     [
@@ -26,6 +29,8 @@ internal static class FailedWriteScenarios
         (3, ANodeThatIsHeardButNotReachedIsSealedOnce), (3, ALostRowRulesOutNothing),
         (3, ASealThatNoPeerStoredRulesOutNothing), (3, ANodeThatCannotReconcileDoesNotBuildOnAFailedWrite),
         (3, AWriteThatOnlyAnAbsentPeerStoredStaysFailed), (3, PromisesFromBeforeARestartAreSealed),
+        (3, ALostRowIsKeptWhenAPeerHasJustReturned), (3, ALostRowIsKeptWhenOnlyItsReplicaIsReconciled),
+        (3, ALostRowIsKeptWhenTheLastVoterRejects), (3, AHungVoterDoesNotKeepAFailedWriteUndecided),
     ];
 
     private static void TheWritesOfACrashedNodeStayFailed(Stage stage) =>
@@ -324,9 +329,7 @@ internal static class FailedWriteScenarios
     /// <summary>C loses a row unnoticed, after an ordinary absence of A. The other copies must survive that.</summary>
     private static void ALostRowRulesOutNothing(Stage stage)
     {
-        var key = KeysOf(stage, 'B', 1)[0];
-        stage.Write('B', key, 1);
-        stage.Pass(Stranding.AWhile);
+        var key = WriteEverywhere(stage);
         stage.Crash("A");
         stage.UntilReconciled("BC");
         stage.Return();
@@ -334,6 +337,66 @@ internal static class FailedWriteScenarios
         stage.Crash("B");
         stage['C'].Disk.Content.Damage(key, null);
         stage.Ask('A', host => host.Operations.Maintenance.RepairAsync(key));
+        stage.Expect('A', key, 1);
+    }
+
+    /// <summary>C rules out the good copy of A, which answers first. B is reconciled as far as C.</summary>
+    private static void ALostRowIsKeptWhenAPeerHasJustReturned(Stage stage)
+    {
+        var key = WriteEverywhere(stage);
+        stage.Crash("A");
+        stage.UntilReconciled("BC");
+        stage.Pass(Stranding.AWhile);
+        stage.World.PreventsReconciling = true;
+        stage.Return();
+        stage['B'].Disk.HangsFor = Late;
+        LoseAndRepairAtC(stage, key);
+    }
+
+    /// <summary>C rules out both good copies.</summary>
+    private static void ALostRowIsKeptWhenOnlyItsReplicaIsReconciled(Stage stage) =>
+        LoseAndRepairAtC(stage, ReconcileOnlyC(stage));
+
+    private static void ALostRowIsKeptWhenTheLastVoterRejects(Stage stage)
+    {
+        var key = ReconcileOnlyC(stage);
+        var term = new Ballot(2 * HighCounter, stage['A'].Id, Boot: 0, Seq: 0);
+        stage.Deliver(new Request.Prepare(key, ReplicaState.Initial.Epoch, term), "B");
+        LoseAndRepairAtC(stage, key);
+    }
+
+    /// <summary>C's streams stay up, but its disk never syncs the promise.</summary>
+    private static void AHungVoterDoesNotKeepAFailedWriteUndecided(Stage stage)
+    {
+        var key = StrandAndDecide(stage);
+        stage.World.Loses = request => request is PeerRequest.Changes || IsSeal(request);
+        stage.Return();
+        stage['C'].Disk.HangsFor = 60_000;
+        ExpectAnIncrementToSkipTheFailedWrite(stage, key);
+    }
+
+    private static Key WriteEverywhere(Stage stage)
+    {
+        var key = KeysOf(stage, 'B', 1)[0];
+        stage.Write('B', key, 1);
+        stage.Pass(Stranding.AWhile);
+        return key;
+    }
+
+    private static Key ReconcileOnlyC(Stage stage)
+    {
+        var key = WriteEverywhere(stage);
+        var seal = new Ballot(HighCounter, stage['A'].Id, Boot: 0, Seq: 0).Seal();
+        stage.World.PreventsReconciling = true;
+        stage.Deliver(new Request.Reconcile(ReplicaState.Initial.Epoch, seal), "C");
+        stage['C'].Host!.Services.Terms.Observe(seal);
+        return key;
+    }
+
+    private static void LoseAndRepairAtC(Stage stage, Key key)
+    {
+        stage['C'].Disk.Content.Damage(key, null);
+        stage.Ask('C', host => host.Operations.Maintenance.RepairAsync(key));
         stage.Expect('A', key, 1);
     }
 

@@ -79,8 +79,8 @@ internal sealed class ShellVerifier(ShellWorld world)
 
     private void Damage(ShellNode node)
     {
-        // A replica that is reconciled further than the others is trusted to have lost no row (rule R191). It would
-        // rule out the right entry before any comparison could find the damage.
+        // If this replica were reconciled further than one peer while the other is cut off, it would rule out the right
+        // entry (rules R191 and R193). The protocol does not promise to survive all three faults together.
         world.PreventsReconciling = true;
         var row = node.Disk.Content.Read(Target)!;
         _right = row.Entry!.Value;
