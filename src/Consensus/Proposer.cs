@@ -298,13 +298,16 @@ internal sealed class Proposer(
     private bool IsRulingOut => _phase == Phase.Preparing && _tally.IsWon && _adopted.PassesOverAnEntry;
 
     /// <summary>
-    /// Rules out an entry only once every voter has answered (rule R193). Only the other voters can tell a failed write
+    /// Waits briefly for the other voters before an entry is ruled out (rule R193). Only they can tell a failed write
     /// from an entry that the reconciled replica has lost. A rejection shows no entry, so the prepare is repeated.
     /// </summary>
     private void AwaitAllVoters(long now)
     {
         if (_isContested) Lost(now);
         else if (_tally.IsComplete) Won(now);
+
+        // With a wait as long as a back-off, two proposers would keep preempting each other while a voter hangs.
+        else _wakeAt = Math.Min(_wakeAt, now + (timing.MaxBackOff / 4));
     }
 
     /// <summary>

@@ -55,6 +55,8 @@ internal static class FailedWriteMutants
             new(typeof(Acceptor), "OnPrepare", "Reconciled = state.Reconciled", "Reconciled = Ballot.None")),
         Wrong("ruling out an entry needs every voter", "AHungVoterDoesNotKeepAFailedWriteUndecided",
             new(typeof(Proposer), "Tick", "else if (IsRulingOut) Won(now);", "")),
+        Wrong("ruling out an entry waits for a whole round", "AHungVoterDoesNotKeepAFailedWriteUndecided",
+            new(typeof(Proposer), "AwaitAllVoters", "timing.MaxBackOff / 4", "timing.RoundTimeout")),
         Wrong("a backup takes a failed write", "ABackupLeavesOutAFailedWrite",
             new(typeof(SnapshotMerge), "Newest", "pages[i].Reconciled", "Ballot.None")),
         Wrong("a share term is used with a failed write in its rows",

@@ -14,8 +14,8 @@ internal static class FailedWriteScenarios
     /// <summary>A ballot counter far above those that a new cluster uses.</summary>
     private const long HighCounter = 1000;
 
-    /// <summary>Milliseconds by which an answer comes after the others, but well within the round.</summary>
-    private const int Late = 100;
+    /// <summary>Milliseconds by which an answer comes after the others, but while the proposer still waits.</summary>
+    private const int Late = 20;
 
     public static readonly (int Voters, Action<Stage> Play)[] All =
     [
@@ -365,14 +365,24 @@ internal static class FailedWriteScenarios
         LoseAndRepairAtC(stage, key);
     }
 
-    /// <summary>C's streams stay up, but its disk never syncs the promise.</summary>
+    /// <summary>C's streams stay up, but its disk syncs no promise. A and B compete for the key.</summary>
     private static void AHungVoterDoesNotKeepAFailedWriteUndecided(Stage stage)
     {
         var key = StrandAndDecide(stage);
         stage.World.Loses = request => request is PeerRequest.Changes || IsSeal(request);
         stage.Return();
         stage['C'].Disk.HangsFor = 60_000;
-        ExpectAnIncrementToSkipTheFailedWrite(stage, key);
+        var results = new List<Task<Outcome>>();
+        foreach (var name in "AB")
+        {
+            var increment = Change.Increment(stage.World.NewId(), 10);
+            stage[name].Process!.Run(() => results.Add(stage[name].Host!.ProposeAsync(key, increment)));
+            stage.Pass(Late);
+        }
+        stage.Until("both answer", () => results.TrueForAll(result => result.IsCompleted));
+        foreach (var result in results)
+            Expect(true, result.Result is Outcome.Committed, $"an increment ends as {result.Result}");
+        stage.Expect('B', key, 21);
     }
 
     private static Key WriteEverywhere(Stage stage)
