@@ -119,6 +119,36 @@ public sealed class BackupScheduleTests : IDisposable
         Assert.Equal([At(2), At(3), At(4), At(6), At(7)], Files);
     }
 
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public async Task The_backups_before_clears_stay_when_a_moved_cluster_deletes_its_owner_file(bool isFolderOf10)
+    {
+        for (var clear = 0; clear < 2; clear++)
+        {
+            await SetAsync("k");
+            await PassHoursAsync(1);
+            await _store.ClearAsync(0, default);
+        }
+        await SetAsync("k");
+        if (isFolderOf10) File.Delete(Assert.Single(Directory.GetFiles(_folder["backups"], "*.pins")));
+        var moved = Start(_node with { Nodes = new Dictionary<NodeId, NodeAddress> { [new(1)] = new("", "new:1") } });
+        await PassHoursAsync(1, moved);
+        File.Delete(moved.Status.Problem!.Split(", delete ")[1]);
+        await PassHoursAsync(3, moved);
+        Assert.Equal([At(1), At(2), At(5), At(6)], Files);
+    }
+
+    [Fact]
+    public async Task A_read_error_makes_a_backup_count_as_missing_only_while_it_lasts()
+    {
+        await PassHoursAsync(1);
+        var header = BackupHeader.Parse((await File.ReadAllBytesAsync(At(1))).AsSpan(0, BackupHeader.Bytes));
+        var folder = new BackupFolder(_node, Cluster, () => _store.Epoch, _time);
+        using (File.Open(At(1), FileMode.Open, FileAccess.ReadWrite, FileShare.None))
+            Assert.False(await folder.IsIntactAsync(header, default));
+        Assert.True(await folder.IsIntactAsync(header, default));
+    }
+
     [Fact]
     public async Task A_snapshot_during_which_the_store_is_cleared_stays_as_the_last_one_before_the_clear()
     {

@@ -43,6 +43,9 @@ internal sealed class BackupFolder(NodeOptions node, Guid cluster, Func<long> cl
 
     private string OwnerFile => Path.Combine(_folder.FullName, $".orleanskv-{cluster:N}.owner");
 
+    /// <summary>A copy of <see cref="OwnerFile"/>, which keeps the pinned backups known if that is deleted.</summary>
+    private string PinsFile => Path.ChangeExtension(OwnerFile, "pins");
+
     public string PathOf(BackupHeader backup) => Path.Combine(_folder.FullName, string.Create(
         CultureInfo.InvariantCulture, $"{_prefix}{backup.Started.UtcDateTime:yyyyMMdd'T'HHmmss'Z'}.backup"));
 
@@ -75,10 +78,15 @@ internal sealed class BackupFolder(NodeOptions node, Guid cluster, Func<long> cl
     public IEnumerable<string> DatedAfter(DateTimeOffset now) =>
         Before(DateTimeOffset.MaxValue).Where(backup => backup.Started > now).Select(PathOf);
 
+    /// <summary>Whether a backup can be read, and has the right digest.</summary>
+    public async Task<bool> IsIntactAsync(BackupHeader backup, CancellationToken stop) =>
+        await CheckAsync(backup, stop) is true;
+
     /// <summary>
     /// Verifies a backup's digest. The whole file is read, but only the first time and after it has changed.
     /// </summary>
-    public async Task<bool> IsIntactAsync(BackupHeader backup, CancellationToken stop)
+    /// <returns>Null after a read error, which may pass.</returns>
+    private async Task<bool?> CheckAsync(BackupHeader backup, CancellationToken stop)
     {
         var file = new FileInfo(PathOf(backup));
         if (!file.Exists) return false;
@@ -92,6 +100,10 @@ internal sealed class BackupFolder(NodeOptions node, Guid cluster, Func<long> cl
         catch (Exception e) when (e is BadBackupException or FileNotFoundException or EndOfStreamException)
         {
             return Note(file, isIntact: false);
+        }
+        catch (IOException)
+        {
+            return null;
         }
     }
 
@@ -128,19 +140,20 @@ internal sealed class BackupFolder(NodeOptions node, Guid cluster, Func<long> cl
 
     /// <summary>
     /// Deletes the backups that need not be kept. A damaged one does not count toward the number to keep, and is
-    /// deleted once enough intact ones are newer.
+    /// deleted once enough intact ones are newer. An unreadable one does not count either, but stays.
     /// </summary>
     public async Task PruneAsync(BackupHeader newest, CancellationToken stop)
     {
         var all = Before(newest.Started.AddTicks(1));
         if (all.Length <= node.Backup.Keep) return;
-        var intact = new List<BackupHeader>();
+        List<BackupHeader> intact = [], damaged = [];
         foreach (var backup in all)
-            if (await IsIntactAsync(backup, stop))
-                intact.Add(backup);
+            if (await CheckAsync(backup, stop) is { } isIntact)
+                (isIntact ? intact : damaged).Add(backup);
         if (intact.ElementAtOrDefault(node.Backup.Keep - 1) is not { } oldest) return;
         var kept = BackupRetention.Kept(intact, node.Backup.Keep, Claim().Pinned());
-        foreach (var old in all.Except(kept).Where(old => old.Started < oldest.Started)) File.Delete(PathOf(old));
+        foreach (var old in intact.Concat(damaged).Except(kept).Where(old => old.Started < oldest.Started))
+            File.Delete(PathOf(old));
     }
 
     /// <returns>The backups that began before the given time, newest first.</returns>
@@ -169,6 +182,9 @@ internal sealed class BackupFolder(NodeOptions node, Guid cluster, Func<long> cl
     {
         string[] nodes = [.. node.Nodes.Select(one => $"{one.Key}={one.Value.Peer}")];
         var owner = BackupOwner.Read(OwnerFile);
+
+        // A folder of 1.0 has no copy yet, and the message below may have its only record deleted.
+        if (owner is not null && !File.Exists(PinsFile)) owner.Write(PinsFile, $"{PinsFile}.{node.Node}");
         if (owner is not null && !owner.Nodes.Intersect(nodes).Any())
             throw new IOException(
                 $"{_folder.FullName} has the backups of a copy of this cluster, with the nodes "
@@ -176,12 +192,17 @@ internal sealed class BackupFolder(NodeOptions node, Guid cluster, Func<long> cl
                 + $"addresses, delete {OwnerFile}");
         return owner is not null && !nodes.Except(owner.Nodes).Any()
             ? owner
-            : Save((owner ?? new(nodes, clearEpoch(), null)) with { Nodes = nodes });
+            : Save((owner ?? TakeOver()) with { Nodes = nodes });
     }
+
+    /// <summary>Begins a record with the pins of the previous owner, which may have had more clears.</summary>
+    private BackupOwner TakeOver() => BackupOwner.Read(PinsFile) is { } previous
+        ? previous with { ClearEpoch = Math.Min(previous.ClearEpoch, clearEpoch()) }
+        : new([], clearEpoch(), null);
 
     private BackupOwner Save(BackupOwner owner)
     {
-        owner.Write(OwnerFile, $"{OwnerFile}.{node.Node}");
+        foreach (var file in new[] { PinsFile, OwnerFile }) owner.Write(file, $"{file}.{node.Node}");
         return owner;
     }
 
