@@ -19,7 +19,7 @@ internal static partial class OperatorsPage
                       let lines = block.Code.Split('\n', 2)
                       select (block.Position, Block: new Block(lines[0]["# On ".Length..], lines[1]));
         var repeated = from Match found in Repetition().Matches(part.Text)
-                       let install = Of("From nothing to a running cluster")[3]
+                       let install = Of(ThreeMachines.Setup)[3]
                        select (Position: found.Index, Block: new Block(found.Groups[1].Value, install.Commands));
         return [.. written.Concat(repeated).OrderBy(step => step.Position).Select(step => step.Block)];
     }

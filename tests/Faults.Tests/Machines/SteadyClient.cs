@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using OrleansKv.Client;
@@ -14,6 +15,7 @@ internal sealed class SteadyClient : IAsyncDisposable
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
 
     private readonly ConcurrentQueue<string> _errors = [];
+    private readonly TimeSpan[] _longestTurns = new TimeSpan[Writers];
     private readonly HttpKeyValueClient _client;
     private readonly Task _running;
     private volatile bool _stopping;
@@ -46,6 +48,9 @@ internal sealed class SteadyClient : IAsyncDisposable
         _client = new(options);
         _running = Task.WhenAll(Enumerable.Range(0, Writers).Select(writer => Task.Run(() => RunAsync(writer))));
     }
+
+    /// <summary>The longest time that a put and its get have taken, with their retries.</summary>
+    public TimeSpan LongestTurn => _longestTurns.Max();
 
     /// <summary>Returns when so many more operations have succeeded.</summary>
     public Task ContinueAsync(int operations = 100)
@@ -80,8 +85,10 @@ internal sealed class SteadyClient : IAsyncDisposable
             var key = $"app/{writer}/{turn % 10}";
             try
             {
+                var began = Stopwatch.GetTimestamp();
                 await _client.SetAsync(key, turn);
                 Assert.Equal(turn, await _client.GetAsync<int>(key));
+                _longestTurns[writer] = new[] { _longestTurns[writer], Stopwatch.GetElapsedTime(began) }.Max();
                 Interlocked.Add(ref _count, 2);
             }
             catch (Exception e) when (e is not OutOfMemoryException)

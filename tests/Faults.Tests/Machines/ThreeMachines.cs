@@ -8,6 +8,9 @@ namespace OrleansKv.Faults.Machines;
 /// </summary>
 public sealed class ThreeMachines : IAsyncLifetime
 {
+    /// <summary>The heading of the steps that set up the cluster.</summary>
+    internal const string Setup = "From nothing to a running cluster";
+
     private const string Domain = "example.com";
 
     private readonly TempFolder _folder = new();
@@ -16,6 +19,9 @@ public sealed class ThreeMachines : IAsyncLifetime
     private TestNetwork _network = null!;
 
     internal Machine Operator { get; private set; } = null!;
+
+    /// <summary>Replaces the first step of the setup, to install another archive than today's.</summary>
+    internal Block? FirstStep { get; init; }
 
     /// <summary>How long each block of the page took.</summary>
     internal List<string> Times { get; } = [];
@@ -34,7 +40,8 @@ public sealed class ThreeMachines : IAsyncLifetime
         Operator = NewMachine(TestNetwork.Clients, "operator");
         await Task.WhenAll(
             AddAsync("A", "kv1"), AddAsync("B", "kv2"), AddAsync("C", "kv3"), Operator.PowerOnAsync());
-        await FollowAsync("From nothing to a running cluster");
+        var steps = OperatorsPage.Of(Setup);
+        await FollowAsync(Setup, [FirstStep ?? steps[0], .. steps.Skip(1)]);
     }
 
     public async Task DisposeAsync()
@@ -48,9 +55,10 @@ public sealed class ThreeMachines : IAsyncLifetime
     }
 
     /// <summary>Executes the commands of a part of the page, each block on its machines.</summary>
-    internal async Task FollowAsync(string heading)
+    /// <param name="blocks">The blocks to run; null: all under the heading.</param>
+    internal async Task FollowAsync(string heading, IEnumerable<Block>? blocks = null)
     {
-        foreach (var block in OperatorsPage.Of(heading))
+        foreach (var block in blocks ?? OperatorsPage.Of(heading))
         {
             var since = Stopwatch.GetTimestamp();
             if (block.Where.StartsWith("your own machine", StringComparison.Ordinal)) await AtOperatorAsync(block);

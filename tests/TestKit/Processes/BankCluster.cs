@@ -18,6 +18,9 @@ public sealed class BankCluster : IAsyncDisposable
 
     public string Interest { get; init; } = "01:00:00";
 
+    /// <summary>The build of the sample that the next processes run.</summary>
+    public string Program { get; set; } = Repository.Sample("Bank", "OrleansKv.Bank.dll");
+
     /// <summary>For each silo, the variables that are added to the environment of its next processes.</summary>
     public IReadOnlyList<Dictionary<string, string>> Environments { get; } = [[], [], []];
 
@@ -74,6 +77,10 @@ public sealed class BankCluster : IAsyncDisposable
     public Task<Statement?> BookAsync(int silo, string account, int cents, CancellationToken cancellation = default) =>
         TryAsync(HttpMethod.Post, silo, $"{account}?cents={cents}", cancellation);
 
+    /// <summary>The last ten bookings that the account's stream has delivered.</summary>
+    public async Task<Booking[]> HistoryAsync(int silo, string account) =>
+        (await _http.GetFromJsonAsync<Booking[]>($"http://127.0.0.1:{_ports + silo}/accounts/{account}/history"))!;
+
     public async ValueTask DisposeAsync()
     {
         foreach (var silo in _silos.OfType<NodeProcess>())
@@ -87,11 +94,8 @@ public sealed class BankCluster : IAsyncDisposable
 
     private NodeProcess Run(Dictionary<string, string> environment, string[] options)
     {
-        var program = new ProcessStartInfo("dotnet",
-        [
-            Repository.Sample("Bank", "OrleansKv.Bank.dll"), "--ports", $"{_ports}", "--data", _folder.Path,
-            "--interest", Interest, .. options,
-        ]);
+        var program = new ProcessStartInfo(
+            "dotnet", [Program, "--ports", $"{_ports}", "--data", _folder.Path, "--interest", Interest, .. options]);
         foreach (var (variable, value) in environment) program.Environment[variable] = value;
         return new(program, start => Process.Start(start)!);
     }
@@ -129,6 +133,8 @@ public sealed class BankCluster : IAsyncDisposable
     }
 
     public sealed record Statement(long Balance, long Interest, long Views, int Silo);
+
+    public sealed record Booking(long Number, long Cents);
 }
 
 /// <summary>Deposits one cent after the other into one account, and checks the history of its balances.</summary>

@@ -1,11 +1,11 @@
 using System.Diagnostics;
 using OrleansKv.Client;
 
-namespace OrleansKv.Processes;
+namespace OrleansKv.TestKit.Processes;
 
 /// <summary>The node, kv and the samples, as they are today or were at a released commit.</summary>
 /// <param name="HttpSample">Null for today's client, which runs in this process.</param>
-internal sealed record ReleasedProgram(string Node, string Command, string? HttpSample, string OrleansSample)
+public sealed record ReleasedProgram(string Node, string Command, string? HttpSample, string OrleansSample)
 {
     /// <summary>The commits of 0.1 to 0.6. docs/storage.md has the same list.</summary>
     public const string
@@ -58,6 +58,16 @@ internal sealed record ReleasedProgram(string Node, string Command, string? Http
             """);
         await CompileAsync(folder);
         return Path.Combine(folder, "bin/Debug/net10.0/OrleansKv.Tour.dll");
+    }
+
+    /// <summary>Builds samples/Bank of a release that has it.</summary>
+    /// <returns>The path of the program.</returns>
+    public static async Task<string> BuildBankAsync(string commit)
+    {
+        await BuildAsync(commit);
+        var folder = Path.Combine(SourcesOf(commit), "samples", "Bank");
+        await CompileAsync(folder);
+        return Path.Combine(folder, "bin/Debug/net10.0/OrleansKv.Bank.dll");
     }
 
     /// <summary>Runs its kv, which starts its nodes.</summary>
