@@ -1,5 +1,6 @@
 using OrleansKv.Consensus;
 using Xunit.Abstractions;
+using Xunit.Sdk;
 
 namespace OrleansKv.Processes;
 
@@ -110,6 +111,26 @@ public sealed class KilledUpgradeTests(ITestOutputHelper output) : IAsyncLifetim
         var run = await running;
         output.WriteLine($"{run}");
         Assert.True(run.Code == 0, $"{run}");
+    }
+
+    /// <summary>The negative control of the check that the other tests rely on.</summary>
+    [Fact]
+    public async Task The_check_notices_half_a_transfer_and_a_lost_one()
+    {
+        var node = _cluster.A;
+        _transfers.Start([node]);
+        await FinishAndVerifyAsync([node]);
+
+        await ChangeAsync("""{"op": "increment", "key": "accounts/0", "by": 1}""");
+        await Assert.ThrowsAsync<EqualException>(() => _transfers.VerifyAsync(node));
+
+        await ChangeAsync("""{"op": "increment", "key": "accounts/0", "by": -1}""");
+        for (var id = 1; id <= 10; id++) await ChangeAsync($$"""{"op": "delete", "key": "transfers/{{id}}"}""");
+        var failure = await Assert.ThrowsAsync<TrueException>(() => _transfers.VerifyAsync(node));
+        Assert.Contains("is lost", failure.Message);
+
+        async Task ChangeAsync(string operation) =>
+            (await node.Client.PostAsync("/_/txn", $$"""{"then": [{{operation}}]}""")).MustBe(200);
     }
 
     private static void Upgrade(params IEnumerable<Node> stopped)
