@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -13,7 +14,7 @@ namespace OrleansKv.Providers.Tests.Embedded;
 /// such as "ABC +BC" or "_BC -B", where "_" is an empty entry.
 /// </summary>
 [Tier(2)]
-public sealed class NodeChangeTests(ITestOutputHelper output) : IAsyncLifetime, ILoggerProvider
+public sealed class NodeChangeTests(ITestOutputHelper output) : IAsyncLifetime, ILoggerProvider, IFatalErrorHandler
 {
     private const int Letters = 6;
     private const int Grains = 20;
@@ -22,6 +23,7 @@ public sealed class NodeChangeTests(ITestOutputHelper output) : IAsyncLifetime, 
     private readonly int _ports = FreePorts.NextRange(2 * Letters);
     private readonly Dictionary<char, Silo> _silos = [];
     private readonly NotedLog _log = new();
+    private readonly ConcurrentQueue<string> _fatalErrors = [];
     private bool _hasHttp;
     private bool _hasTls;
 
@@ -181,11 +183,18 @@ public sealed class NodeChangeTests(ITestOutputHelper output) : IAsyncLifetime, 
         output.WriteLine(Logs());
         await StopAsync(string.Concat(_silos.Keys));
         _folder.Dispose();
+        Assert.True(_fatalErrors.IsEmpty, string.Join('\n', _fatalErrors));
     }
 
     void IDisposable.Dispose() => GC.SuppressFinalize(this);
 
     ILogger ILoggerProvider.CreateLogger(string categoryName) => _log;
+
+    bool IFatalErrorHandler.IsUnexpected(Exception exception) => true;
+
+    /// <summary>Orleans would end the process, and with it all tests and this one's output.</summary>
+    void IFatalErrorHandler.OnFatalException(object? sender, string? context, Exception? exception) =>
+        _fatalErrors.Enqueue($"{sender} in {context}: {exception}");
 
     private void UseTls()
     {
@@ -245,6 +254,7 @@ public sealed class NodeChangeTests(ITestOutputHelper output) : IAsyncLifetime, 
             var builder = Host.CreateEmptyApplicationBuilder(new());
             builder.Logging.AddProvider(this).SetMinimumLevel(LogLevel.Warning)
                 .AddFilter("OrleansKv", LogLevel.Information);
+            builder.Services.AddSingleton<IFatalErrorHandler>(this);
             var host = builder.UseOrleans(silo => silo
                 .Configure<ClusterOptions>(o => (o.ServiceId, o.ClusterId) = ("shop", "blue"))
                 .ConfigureEndpoints(IPAddress.Loopback, FreePorts.Next(), gatewayPort: 0)
