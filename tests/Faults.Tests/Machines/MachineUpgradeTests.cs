@@ -9,12 +9,12 @@ public sealed class MachineUpgradeTests(ITestOutputHelper output)
 {
     /// <summary>Packs the build of 1.0 like its deploy/archive.sh, which needs the .NET 10 SDK.</summary>
     private static readonly Block PackRelease = new("your own machine, in this repository", $"""
-        cd obj/released/{ReleasedProgram.Release10}
+        release=obj/released/{ReleasedProgram.Release10}
         mkdir ~/orleanskv
-        cp deploy/systemd/orleanskv.service ~/orleanskv
-        install -m 755 deploy/systemd/kv ~/orleanskv
-        cp -R src/Silo/bin/Debug/net10.0 ~/orleanskv/node
-        cp -R src/Cli/bin/Debug/net10.0 ~/orleanskv/cli
+        cp $release/deploy/systemd/orleanskv.service ~/orleanskv
+        install -m 755 $release/deploy/systemd/kv ~/orleanskv
+        cp -R $release/src/Silo/bin/Debug/net10.0 ~/orleanskv/node
+        cp -R $release/src/Cli/bin/Debug/net10.0 ~/orleanskv/cli
         tar -C ~ -cf - orleanskv | gzip -1 >~/orleanskv.tar.gz
         """);
 
