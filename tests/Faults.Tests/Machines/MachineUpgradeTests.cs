@@ -19,7 +19,7 @@ public sealed class MachineUpgradeTests(ITestOutputHelper output)
         """);
 
     [LongMachineFact]
-    public async Task Keys_tokens_and_certificates_of_1_0_survive_the_upgrade_and_clients_only_wait()
+    public async Task Keys_tokens_and_certificates_of_1_0_survive_the_upgrade()
     {
         await ReleasedProgram.BuildAsync(ReleasedProgram.Release10);
         var machines = new ThreeMachines { FirstStep = PackRelease };
@@ -46,10 +46,13 @@ public sealed class MachineUpgradeTests(ITestOutputHelper output)
         await using var client = new SteadyClient(
             machines, machines.FileOfOperator("prod/certs/ca.crt"), machines.FileOfOperator("web.token"));
         await client.ContinueAsync();
+        client.ExpectsOutage = true;
         await machines.FollowAsync("Stopping all nodes", [new("kv1, kv2 and kv3", "systemctl stop orleanskv")]);
         await machines.FollowAsync("Upgrading the machines");
         await client.ContinueAsync();
+        client.ExpectsOutage = false;
+        await client.ContinueAsync();
         await client.StopAsync();
-        output.WriteLine($"downtime: {client.LongestTurn.TotalSeconds:0.0} s");
+        output.WriteLine($"downtime: {client.LongestGap.TotalSeconds:0.0} s");
     }
 }

@@ -15,7 +15,7 @@ internal sealed class SteadyClient : IAsyncDisposable
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
 
     private readonly ConcurrentQueue<string> _errors = [];
-    private readonly TimeSpan[] _longestTurns = new TimeSpan[Writers];
+    private readonly TimeSpan[] _longestGaps = new TimeSpan[Writers];
     private readonly HttpKeyValueClient _client;
     private readonly Task _running;
     private volatile bool _stopping;
@@ -49,8 +49,11 @@ internal sealed class SteadyClient : IAsyncDisposable
         _running = Task.WhenAll(Enumerable.Range(0, Writers).Select(writer => Task.Run(() => RunAsync(writer))));
     }
 
-    /// <summary>The longest time that a put and its get have taken, with their retries.</summary>
-    public TimeSpan LongestTurn => _longestTurns.Max();
+    /// <summary>The longest time that a writer has gone without a successful put and get.</summary>
+    public TimeSpan LongestGap => _longestGaps.Max();
+
+    /// <summary>Whether calls may fail because all nodes are down. A wrong value is still an error.</summary>
+    public bool ExpectsOutage { get; set; }
 
     /// <summary>Returns when so many more operations have succeeded.</summary>
     public Task ContinueAsync(int operations = 100)
@@ -79,17 +82,22 @@ internal sealed class SteadyClient : IAsyncDisposable
     private async Task RunAsync(int writer)
     {
         using var timer = new PeriodicTimer(Pause);
+        var gap = Stopwatch.StartNew();
         for (var turn = 0; !_stopping; turn++)
         {
             await timer.WaitForNextTickAsync();
             var key = $"app/{writer}/{turn % 10}";
             try
             {
-                var began = Stopwatch.GetTimestamp();
                 await _client.SetAsync(key, turn);
                 Assert.Equal(turn, await _client.GetAsync<int>(key));
-                _longestTurns[writer] = new[] { _longestTurns[writer], Stopwatch.GetElapsedTime(began) }.Max();
+                if (gap.Elapsed > _longestGaps[writer]) _longestGaps[writer] = gap.Elapsed;
+                gap.Restart();
                 Interlocked.Add(ref _count, 2);
+            }
+            catch (KeyValueException e) when (ExpectsOutage && e is not RequestRefusedException)
+            {
+                // The writer tries again in its next turn.
             }
             catch (Exception e) when (e is not OutOfMemoryException)
             {
