@@ -6,15 +6,11 @@ namespace OrleansKv.Simulation.Mutants;
 /// </summary>
 internal static class KnownSeeds
 {
-    private static readonly Dictionary<string, int> ByControl = File
+    private static readonly ILookup<string, int> ByControl = File
         .ReadLines(Path.Combine(AppContext.BaseDirectory, "Mutants", "known-seeds.txt"))
         .Select(line => line.Split('\t'))
-        .ToDictionary(fields => fields[0], fields => int.Parse(fields[1]));
+        .ToLookup(fields => fields[0], fields => int.Parse(fields[1]));
 
     /// <summary>The seeds that may catch it, in the order in which they are tried.</summary>
-    public static IEnumerable<int> Of(Mutant mutant)
-    {
-        var all = Enumerable.Range(1, mutant.Seeds);
-        return ByControl.TryGetValue(mutant.Name, out var known) ? all.Prepend(known) : all;
-    }
+    public static IEnumerable<int> Of(Mutant mutant) => ByControl[mutant.Name].Union(Enumerable.Range(1, mutant.Seeds));
 }
