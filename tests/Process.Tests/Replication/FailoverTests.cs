@@ -4,8 +4,10 @@ using Xunit.Abstractions;
 namespace OrleansKv.Processes;
 
 /// <summary>The clients of a healthy node do not see another node die.</summary>
-/// <remarks>docs/internals/protocol/owners.md, Dispatches.</remarks>
-[Tier(2)]
+/// <remarks>
+/// See docs/internals/protocol/owners.md, Dispatches. No call may miss the default deadline, so the tests run alone.
+/// </remarks>
+[Tier(2), Collection(WholeMachineCollection.Name)]
 public sealed class FailoverTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const int Clients = 50;
@@ -52,13 +54,14 @@ public sealed class FailoverTests(ITestOutputHelper output) : ClusterTest(output
         foreach (var node in cluster.Nodes)
             await Poll.UntilAsync($"{node.Name} is at level 3", async () =>
                 (await node.Client.GetAsync("/_/cluster")).Json().GetProperty("featureLevel").GetInt32() >= 3);
-        for (var turn = 0; turn < turns; turn++)
+        // A failure ends the run, because only the logs of a node's last starts are printed.
+        for (var turn = 0; turn < turns && _failures.IsEmpty; turn++)
         {
             await Task.WhenAll(cluster.Nodes.Where(node => !node.IsRunning).Select(StartAsync));
             await LocalCluster.SeeSilosAsync(3, cluster.Nodes);
             await UnderLoadAsync(cluster, turn, fault);
         }
-        Print($"{turns} turns: {_acknowledged} increments of {_sums.Count} keys, {_failures.Count} other answers");
+        Print($"{_acknowledged} increments of {_sums.Count} keys, {_failures.Count} other answers");
         foreach (var failure in _failures) Print(failure);
         Assert.Empty(_failures);
         // Each sum was returned once and none was skipped; the last read shows an increment that came later.
@@ -109,13 +112,14 @@ public sealed class FailoverTests(ITestOutputHelper output) : ClusterTest(output
         while (!stop.IsCancellationRequested)
         {
             var key = random.Next(2) == 0 ? $"busy/{turn}/{random.Next(BusyKeys)}" : $"many/{random.Next(2000)}";
+            var sent = DateTime.UtcNow;
             var answer = redis is null ? await PostAsync(node, key) : await redis.AskAsync($"INCR {key}");
             if (long.TryParse(answer.TrimStart(':'), out var sum))
             {
                 _sums.GetOrAdd(key, _ => []).Enqueue(sum);
                 Interlocked.Increment(ref _acknowledged);
             }
-            else _failures.Enqueue($"turn {turn}, {key} at {node.Name}: {answer}");
+            else _failures.Enqueue($"turn {turn}, {key} sent to {node.Name} at {sent:HH:mm:ss.fff}: {answer}");
         }
     }
 
