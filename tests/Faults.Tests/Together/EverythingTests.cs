@@ -10,7 +10,7 @@ public sealed class EverythingTests(ITestOutputHelper output)
     /// <summary>
     /// One round of the faults, or as many as begin within KV_FAULTS minutes, and then three in quick succession.
     /// </summary>
-    [NetworkFact]
+    [LongNetworkFact]
     public async Task Sums_are_exact_each_job_is_done_once_and_nothing_stays_reserved()
     {
         await using var cluster = new TroubledCluster(Settings.Seed);

@@ -41,7 +41,7 @@ public sealed class TutorialTests : IAsyncLifetime
         Directory.Delete(Path.GetDirectoryName(_clone)!, recursive: true);
     }
 
-    [Fact]
+    [LongFact]
     public async Task Every_step_of_the_tutorial_prints_what_the_page_shows()
     {
         await FollowAsync(Read("docs/tutorial.md"));
@@ -50,7 +50,7 @@ public sealed class TutorialTests : IAsyncLifetime
     }
 
     /// <summary>The .NET program does not depend on how kv was installed, so a command stands in for it.</summary>
-    [Theory, Tier(3), InlineData(true), InlineData(false)]
+    [Theory, InlineData(true), LongData(false)]
     public async Task The_tool_and_the_archive_print_what_the_tutorial_shows(bool isTool)
     {
         _installed = await (isTool ? InstalledKv.Tool : InstalledKv.Archive).Program;
