@@ -150,6 +150,34 @@ public sealed class BackupScheduleTests : IDisposable
     }
 
     [Fact]
+    public async Task An_unreadable_backup_is_neither_counted_nor_deleted_until_it_can_be_read()
+    {
+        await PassHoursAsync(2);
+        using (File.Open(At(2), FileMode.Open, FileAccess.ReadWrite, FileShare.None))
+        {
+            await PassHoursAsync(1);
+            Assert.Equal([At(1), At(2), At(3)], Files);
+            await PassHoursAsync(2);
+            Assert.Equal([At(2), At(4), At(5)], Files);
+        }
+        await PassHoursAsync(1);
+        Assert.Equal([At(5), At(6)], Files);
+    }
+
+    [Theory]
+    [InlineData(1), InlineData(2)]
+    public async Task The_last_backup_before_a_clear_stays_although_it_was_unreadable_at_the_next_one(int last)
+    {
+        await SetAsync("k");
+        await PassHoursAsync(last);
+        await _store.ClearAsync(0, default);
+        await SetAsync("new");
+        using (File.Open(At(last), FileMode.Open, FileAccess.ReadWrite, FileShare.None)) await PassHoursAsync(1);
+        await PassHoursAsync(3);
+        Assert.Equal([At(last), At(last + 3), At(last + 4)], Files);
+    }
+
+    [Fact]
     public async Task A_snapshot_during_which_the_store_is_cleared_stays_as_the_last_one_before_the_clear()
     {
         await SetAsync("k");

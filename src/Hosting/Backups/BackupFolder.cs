@@ -207,15 +207,16 @@ internal sealed class BackupFolder(NodeOptions node, Guid cluster, Func<long> cl
     }
 
     /// <summary>
-    /// If the store has been cleared, records the last backup before the clear, so that it is kept. Key counts may not
-    /// reveal a clear, because application keys survive it.
+    /// If the store has been cleared, records that, so that the last backup before the clear is kept. Key counts may
+    /// not reveal a clear, because application keys survive it. The record is a time instead of a file, because that
+    /// file may be unreadable just now.
     /// </summary>
     private async Task NoteClearAsync(BackupHeader added, long epoch, CancellationToken stop)
     {
         var owner = Claim();
         if (epoch <= owner.ClearEpoch) return;
         var last = await NewestAsync(added.Started, stop);
-        if (last?.Totals.Keys > 0) owner = owner.Pin(last.Started);
+        if (last is not { Totals.Keys: 0 }) owner = owner.Pin(added.Started.AddTicks(-1));
         Save(owner with { ClearEpoch = epoch });
     }
 

@@ -10,7 +10,9 @@ namespace OrleansKv.Hosting.Backups;
 /// <param name="ClearEpoch">
 /// The store's clear epoch, which each clear increments, at the time of the newest backup.
 /// </param>
-/// <param name="BeforeClear">The start time of the last nonempty backup before the latest clear.</param>
+/// <param name="BeforeClear">
+/// A time up to which backups precede the latest clear, and after which they follow it.
+/// </param>
 internal sealed record BackupOwner(string[] Nodes, long ClearEpoch, DateTimeOffset? BeforeClear)
 {
     /// <summary>
@@ -22,14 +24,14 @@ internal sealed record BackupOwner(string[] Nodes, long ClearEpoch, DateTimeOffs
     /// <summary>The previous values of <see cref="BeforeClear"/>, the newest first.</summary>
     public DateTimeOffset[]? BeforeEarlierClears { get; init; }
 
-    /// <summary>The start times of the backups that are kept because a clear followed them, the newest first.</summary>
+    /// <summary>The times whose last backup is kept because a clear followed it, the newest first.</summary>
     public DateTimeOffset[] Pinned() => BeforeClear is { } latest ? [latest, .. BeforeEarlierClears ?? []] : [];
 
-    /// <summary>Returns this record with another backup as the last one before the latest clear.</summary>
-    public BackupOwner Pin(DateTimeOffset started) => this with
+    /// <summary>Returns this record with another clear as the latest.</summary>
+    public BackupOwner Pin(DateTimeOffset beforeClear) => this with
     {
-        BeforeClear = started,
-        BeforeEarlierClears = [.. Pinned().Where(other => other != started).Take(EarlierClears)],
+        BeforeClear = beforeClear,
+        BeforeEarlierClears = [.. Pinned().Take(EarlierClears)],
     };
 
     /// <returns>Null if the file is missing or damaged.</returns>

@@ -10,9 +10,11 @@ namespace OrleansKv.Hosting.Backups;
 internal static class BackupRetention
 {
     /// <param name="all">The intact backups, the newest first.</param>
-    /// <param name="pinned">When the last backup before each recent clear began.</param>
-    public static IEnumerable<BackupHeader> Kept(IEnumerable<BackupHeader> all, int keep, DateTimeOffset[] pinned)
+    /// <param name="pinned">For each recent clear, the time up to which backups precede it.</param>
+    public static IEnumerable<BackupHeader> Kept(IReadOnlyList<BackupHeader> all, int keep, DateTimeOffset[] pinned)
     {
+        var beforeClears = pinned.Select(pin => all.FirstOrDefault(one => one.Started <= pin && one.Totals.Keys > 0))
+            .ToArray();
         var (mostKeys, hasSnapshot) = (0L, false);
         foreach (var (newer, backup) in all.Index())
         {
@@ -20,7 +22,7 @@ internal static class BackupRetention
             // Most keys were deleted after it. Each such backup is twice as large as the next, so there are few.
             var isBeforeLoss = keys > 0 && keys >= 2 * mostKeys;
             var isLastSnapshot = keys > 0 && backup.IsSnapshot && !hasSnapshot;
-            if (newer < keep || isBeforeLoss || isLastSnapshot || pinned.Contains(backup.Started)) yield return backup;
+            if (newer < keep || isBeforeLoss || isLastSnapshot || beforeClears.Contains(backup)) yield return backup;
             (mostKeys, hasSnapshot) = (Math.Max(mostKeys, keys), hasSnapshot || isLastSnapshot);
         }
     }
