@@ -165,16 +165,67 @@ public sealed class BackupScheduleTests : IDisposable
     }
 
     [Theory]
-    [InlineData(1), InlineData(2)]
-    public async Task The_last_backup_before_a_clear_stays_although_it_was_unreadable_at_the_next_one(int last)
+    [InlineData(0, 1), InlineData(0, 2), InlineData(1, 2)]
+    public async Task The_last_backup_before_a_clear_stays_although_it_was_unreadable_at_the_next_one(
+        int empty, int last)
     {
+        await PassHoursAsync(empty);
         await SetAsync("k");
-        await PassHoursAsync(last);
+        await PassHoursAsync(last - empty);
         await _store.ClearAsync(0, default);
         await SetAsync("new");
         using (File.Open(At(last), FileMode.Open, FileAccess.ReadWrite, FileShare.None)) await PassHoursAsync(1);
         await PassHoursAsync(3);
         Assert.Equal([At(last), At(last + 3), At(last + 4)], Files);
+    }
+
+    [Fact]
+    public async Task The_last_backup_before_a_clear_stays_although_the_clock_was_ahead_at_the_next_one()
+    {
+        await SetAsync("k");
+        await PassHoursAsync(2);
+        await _store.ClearAsync(0, default);
+        await SetAsync("new");
+        _time.AdjustTime(_time.Start.AddHours(20));
+        await TickAsync(Start(_node));
+        _time.AdjustTime(_time.Start.AddHours(2));
+        await PassHoursAsync(3);
+        Assert.Equal([At(2), At(4), At(5), At(20)], Files);
+    }
+
+    [Fact]
+    public async Task The_last_backup_before_a_clear_stays_although_two_nodes_overlap_at_the_next_one()
+    {
+        await SetAsync("k");
+        await PassHoursAsync(2);
+        await _store.ClearAsync(0, default);
+        await SetAsync("new");
+        _time.Advance(TimeSpan.FromHours(1));
+        var folder = new BackupFolder(_node, Cluster, () => _store.Epoch, _time);
+        await folder.AddAsync(WriteAndBeOvertakenAsync, DateTimeOffset.MaxValue, default);
+        Assert.Contains(At(3), Files);
+        await PassHoursAsync(2);
+        Assert.Equal([At(2), At(5), At(6)], Files);
+
+        async Task WriteAndBeOvertakenAsync(BackupWriter to)
+        {
+            await WriteAsync(to);
+            await PassHoursAsync(1, Start(_node with { Node = new(2) }));
+        }
+    }
+
+    [Fact]
+    public async Task Clears_of_an_empty_store_do_not_push_out_the_backup_before_an_earlier_clear()
+    {
+        await SetAsync("k");
+        for (var clear = 0; clear < 4; clear++)
+        {
+            await PassHoursAsync(1);
+            await _store.ClearAsync(0, default);
+        }
+        await SetAsync("k");
+        await PassHoursAsync(3);
+        Assert.Equal([At(1), At(6), At(7)], Files);
     }
 
     [Fact]
@@ -191,8 +242,7 @@ public sealed class BackupScheduleTests : IDisposable
 
         async Task WriteAndClearAsync(BackupWriter to)
         {
-            await _engine.BackupAsync(
-                new(Grant.Everything("a test"), FrontEndRules.Default), to, Cluster, true, default);
+            await WriteAsync(to);
             await _store.ClearAsync(0, default);
         }
     }
@@ -356,6 +406,9 @@ public sealed class BackupScheduleTests : IDisposable
         foreach (var key in keys)
             await _store.ChangeAsync(Key.From(key), Change.Set(_engine.Ids.Next(), Value.FromText("v")), default);
     }
+
+    private async Task WriteAsync(BackupWriter to) =>
+        await _engine.BackupAsync(new(Grant.Everything("a test"), FrontEndRules.Default), to, Cluster, true, default);
 
     private string At(int hour) =>
         Path.Combine(_folder["backups"], $"orleanskv-aaaaaaaa-20000101T{hour:00}0000Z.backup");

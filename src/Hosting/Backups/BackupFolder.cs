@@ -46,8 +46,11 @@ internal sealed class BackupFolder(NodeOptions node, Guid cluster, Func<long> cl
     /// <summary>A copy of <see cref="OwnerFile"/>, which keeps the pinned backups known if that is deleted.</summary>
     private string PinsFile => Path.ChangeExtension(OwnerFile, "pins");
 
-    public string PathOf(BackupHeader backup) => Path.Combine(_folder.FullName, string.Create(
-        CultureInfo.InvariantCulture, $"{_prefix}{backup.Started.UtcDateTime:yyyyMMdd'T'HHmmss'Z'}.backup"));
+    /// <summary>The name of a backup, as a format of its start time.</summary>
+    private string NameFormat => $"'{_prefix}'yyyyMMdd'T'HHmmss'Z.backup'";
+
+    public string PathOf(BackupHeader backup) =>
+        Path.Combine(_folder.FullName, backup.Started.UtcDateTime.ToString(NameFormat, CultureInfo.InvariantCulture));
 
     /// <summary>Claims the folder for the nodes of this cluster, and removes what a crash has left.</summary>
     /// <exception cref="IOException">The folder is missing, or a copy of the cluster uses it.</exception>
@@ -207,18 +210,30 @@ internal sealed class BackupFolder(NodeOptions node, Guid cluster, Func<long> cl
     }
 
     /// <summary>
-    /// If the store has been cleared, records that, so that the last backup before the clear is kept. Key counts may
-    /// not reveal a clear, because application keys survive it. The record is a time instead of a file, because that
-    /// file may be unreadable just now.
+    /// If the store has been cleared, records the time of the last backup before the clear, so that it is kept. Key
+    /// counts may not reveal a clear, because application keys survive it. The time comes from the file's name, because
+    /// the file may be unreadable just now.
     /// </summary>
     private async Task NoteClearAsync(BackupHeader added, long epoch, CancellationToken stop)
     {
         var owner = Claim();
         if (epoch <= owner.ClearEpoch) return;
-        var last = await NewestAsync(added.Started, stop);
-        if (last is not { Totals.Keys: 0 }) owner = owner.Pin(added.Started.AddTicks(-1));
+        if (_folder.GetFiles($"{_prefix}*.backup").Select(LatestStartOf).Where(start => start < added.Started).Max()
+            is { } last)
+        {
+            var intact = await NewestAsync(added.Started, stop);
+            var isEmpty = intact is { Totals.Keys: 0 } && LatestStartOf(new(PathOf(intact))) == last;
+            if (!isEmpty) owner = owner.Pin(last);
+        }
         Save(owner with { ClearEpoch = epoch });
     }
+
+    /// <summary>The last instant of the second that a backup's name gives; null for any other name.</summary>
+    private DateTimeOffset? LatestStartOf(FileInfo file) =>
+        DateTimeOffset.TryParseExact(
+            file.Name, NameFormat, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var second)
+            ? second.AddTicks(TimeSpan.TicksPerSecond - 1)
+            : null;
 
     private async Task<BackupHeader> VerifyAsync(CancellationToken stop)
     {

@@ -31,7 +31,7 @@ internal sealed record BackupOwner(string[] Nodes, long ClearEpoch, DateTimeOffs
     public BackupOwner Pin(DateTimeOffset beforeClear) => this with
     {
         BeforeClear = beforeClear,
-        BeforeEarlierClears = [.. Pinned().Take(EarlierClears)],
+        BeforeEarlierClears = [.. Pinned().Where(other => other != beforeClear).Take(EarlierClears)],
     };
 
     /// <returns>Null if the file is missing or damaged.</returns>
