@@ -24,7 +24,7 @@ internal static class Knobs
     /// <summary>How much larger pages are in a <see cref="LastingFaultRun"/>, which has far more keys.</summary>
     private const int LastingScale = 8;
 
-    private static readonly Knob CatchUpPage = Size(typeof(PeerCatchUp), "Page", 2, 4);
+    private static readonly Knob CatchUpPage = PageOfCatchUp("Page", 2, 4);
 
     public static readonly IReadOnlyList<Knob> All =
     [
@@ -58,7 +58,7 @@ internal static class Knobs
         Throttle(typeof(RowFetcher), "Parallel", 1, 2) with { Gate = "store.IsInMemory(key)" },
 
         // Catch-up and terms
-        Size(typeof(PeerCatchUp), "ShortPage", 1, 4),
+        PageOfCatchUp("ShortPage", 1, 4),
         CatchUpPage,
         Size(typeof(PeerCatchUp), "Backlog", 1, 4),
         Throttle(typeof(PeerCatchUp), "Parallel", 1, 2),
@@ -128,6 +128,16 @@ internal static class Knobs
     /// <summary>A bound that costs time or prepares when it is tiny, so it stays real where those are judged.</summary>
     private static Knob Throttle(Type type, string name, int least, int most) =>
         new(type, name, (plan, dice) => plan.DemandsProgress ? null : dice.Between(least, most));
+
+    /// <summary>
+    /// A page of catch-up. A share term is renewed only after a copy (rule R58), and new keys need a prepare until its
+    /// last page. So the size stays real where those prepares are judged.
+    /// </summary>
+    private static Knob PageOfCatchUp(string name, int least, int most)
+    {
+        var size = Size(typeof(PeerCatchUp), name, least, most);
+        return size with { Tiny = (plan, dice) => plan.KeepsShareTerms ? null : size.Tiny(plan, dice) };
+    }
 
     private static Knob PartOfGrace(Type type, string name, int parts) =>
         new(type, name, (plan, _) => Math.Clamp(plan.Timing.Grace / parts, 20, 1000));

@@ -56,6 +56,7 @@ internal sealed class LastingFaultRun
         var plan = new ShellPlan(seed)
         {
             DemandsProgress = true,
+            KeepsShareTerms = LastingFault.All[theme].KeepsShareTerms,
             Timing = new(Grace: Grace),
             Voters = dice.Pick(3, 3, 3, 5),
             HasGrains = dice.Chance(0.7),

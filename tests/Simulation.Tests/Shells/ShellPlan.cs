@@ -210,6 +210,9 @@ internal sealed record ShellPlan(int Seed)
     /// <summary>Whether latencies, backlogs and prepares are judged while a fault lasts.</summary>
     public bool DemandsProgress { get; init; }
 
+    /// <summary>Whether nearly all new keys must be written without a prepare.</summary>
+    public bool KeepsShareTerms { get; init; }
+
     /// <summary>The precision of expiries that the manual promises under this plan.</summary>
     public ClockBounds Precision
     {

@@ -17,16 +17,16 @@ internal sealed class ShellSnapshots(ShellWorld world)
     /// <summary>Completed listings that began while the replicas that were up had different entries.</summary>
     public int Disputed { get; private set; }
 
-    public void Start() => world.Repeat(world.Plan.SnapshotEvery, Begin);
+    public void Start() => world.Repeat(world.Plan.SnapshotEvery, () => Begin(_ => true));
 
-    /// <summary>Demands a listing of the healed cluster.</summary>
+    /// <summary>Demands a listing of the healed cluster. It asks only voters, since removed nodes refuse.</summary>
     public void TakeLast()
     {
         if (world.Plan.SnapshotEvery == 0) return;
         var before = Complete;
         for (var attempt = 0; attempt < 10; attempt++)
         {
-            Begin();
+            Begin(node => node.IsVoter);
             if (world.Loop.Run(Patience, () => Complete > before)) return;
         }
         throw new Violation(null, "a healed cluster completes no snapshot listing");
@@ -42,19 +42,21 @@ internal sealed class ShellSnapshots(ShellWorld world)
         return start is null ? new SnapshotPage.Unavailable(problem!) : await store.ReadAsync(query, start, default);
     }
 
-    private void Begin()
+    /// <param name="isAsked">Selects the nodes to which the requests go.</param>
+    private void Begin(Func<ShellNode, bool> isAsked)
     {
         var query = new ListQuery("", null, world.Dice.Pick(1, 2, 100)) { Descending = world.Dice.Chance(0.3) };
         var up = world.Nodes.Where(node => node.IsVoter && node.Process is not null).ToList();
         var isDisputed = world.Keys.Any(key => up.Select(node => node.Disk.Shows(key).Item1).Distinct().Count() > 1);
-        Ask(new(query, new(world.Stamp()), isDisputed), null, attempts: 1);
+        Ask(new(query, new(world.Stamp()), isDisputed, isAsked), null, attempts: 1);
     }
 
     private void Ask(Listing listing, string? cursor, int attempts)
     {
         var attempt = new Attempt(listing.Request.Invoked, OperationKind.Get, null, null);
         new ShellCall<SnapshotPage>(world, attempt, Take, Retry).Send(
-            world.Dice.Pick([.. world.Nodes]), Patience, null, host => PageAsync(host, listing.Query, cursor));
+            world.Dice.Pick([.. world.Nodes.Where(listing.IsAsked)]), Patience, null,
+            host => PageAsync(host, listing.Query, cursor));
 
         void Take(SnapshotPage page)
         {
@@ -91,7 +93,7 @@ internal sealed class ShellSnapshots(ShellWorld world)
         if (listing.IsDisputed) Disputed++;
     }
 
-    private sealed record Listing(ListQuery Query, Transcribed Request, bool IsDisputed)
+    private sealed record Listing(ListQuery Query, Transcribed Request, bool IsDisputed, Func<ShellNode, bool> IsAsked)
     {
         public List<BackupItem.Entry> Entries { get; } = [];
     }
