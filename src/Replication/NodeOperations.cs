@@ -72,7 +72,7 @@ internal sealed class NodeOperations
             services.Replicas, services.Clock, services.StoreTime, services.Locks, services.PolicyCopy,
             services.PolicyReader, services.RetryLogRounds, keys, OwnerClient, Reads, Lister.Scan, Clearing,
             NewPolicyEdit);
-        Snapshots = new(services.Role, services.Replicas, services.Clock, services.Seeds, replica);
+        Snapshots = new(services.Refusals, services.Replicas, services.Clock, services.Seeds, replica);
         Alignment = new(services.Clock, replica, catchUp, Snapshots.Chain);
         SharedCuts = new(services.Replicas, services.Clock, services.Seeds, replica, Alignment, services.Report);
         SnapshotLister = new(services.Replicas, services.Clock, Snapshots, SharedCuts, Lister);

@@ -32,7 +32,7 @@ internal sealed class SnapshotLister(
         ListQuery query, string? reader, CancellationToken cancellationToken)
     {
         var deadline = clock.Deadline;
-        if (!await backups.MayServeAsync()) return (null, Refusals.NoAnswer);
+        if (!await backups.MayServeAsync()) return (null, backups.Refusal.Reason);
 
         // A snapshot is read without a clock, so values that are overdue by now must be deleted first (rule R25).
         await lister.ExpireAsync(KeySelection.Of(query), clock.Now + (clock.Timing.Operation / 4), cancellationToken);
@@ -49,7 +49,7 @@ internal sealed class SnapshotLister(
             if (reply is not PeerReply.Unreachable) continue;
             turn++;
             await clock.PauseAsync(RetryPause, cancellationToken);
-            if (!await backups.MayServeAsync()) return (null, Refusals.NoAnswer);
+            if (!await backups.MayServeAsync()) return (null, backups.Refusal.Reason);
         }
         return (null, $"No snapshot could be taken. {problem}");
     }
@@ -57,7 +57,7 @@ internal sealed class SnapshotLister(
     public async Task<SnapshotPage> ReadAsync(
         ListQuery query, ListingCursor cursor, CancellationToken cancellationToken)
     {
-        if (!await backups.MayServeAsync()) return new SnapshotPage.Unavailable(Refusals.NoAnswer);
+        if (!await backups.MayServeAsync()) return backups.Refusal;
         var holders = replicas.Links.Where(link => new NodeSet(cursor.Holders).Contains(link.Node)).ToArray();
         var isExpired = true;
         foreach (var holder in holders.OrderBy(link => !link.IsReachable || replicas.Avoids(link)))

@@ -1,7 +1,6 @@
 using OrleansKv.Backups;
 using OrleansKv.Consensus;
 using OrleansKv.Replication.Clocks;
-using OrleansKv.Replication.Cluster;
 using OrleansKv.Replication.Peers;
 using OrleansKv.Replication.Proposing;
 using OrleansKv.Replication.Quorums;
@@ -15,7 +14,7 @@ namespace OrleansKv.Replication.Snapshots;
 /// state of a backup is in its cursor, so any node can serve the next page.
 /// </summary>
 internal sealed class SnapshotReader(
-    INodeState role, ReplicaSet replicas, OperationClock clock, Seeds seeds, Replica replica)
+    Refusals refusals, ReplicaSet replicas, OperationClock clock, Seeds seeds, Replica replica)
 {
     /// <summary>Milliseconds before the next try.</summary>
     private const int RetryPause = 100;
@@ -23,9 +22,10 @@ internal sealed class SnapshotReader(
     /// <summary>The longest pause between pages, in milliseconds. A page that took longer was mostly waiting.</summary>
     private const int LongestThrottle = 200;
 
-    private static readonly SnapshotPage NoMajority = new SnapshotPage.Unavailable(Refusals.NoAnswer);
-
     public CutChain Chain { get; } = new(replicas, clock, replica);
+
+    /// <summary>The answer of a node that <see cref="MayServeAsync">may not serve</see>.</summary>
+    public SnapshotPage.Unavailable Refusal => new(refusals.NoVote?.Reason ?? Refusals.NoAnswer);
 
     /// <inheritdoc cref="INodeStore.ReadSnapshotAsync"/>
     public async Task<SnapshotPage> ReadAsync(
@@ -35,11 +35,11 @@ internal sealed class SnapshotReader(
         if (cursor is null)
         {
             (cursor, var problem) = await CutAsync(reader, cancellation);
-            if (cursor is null) return problem is null ? NoMajority : new SnapshotPage.Failed(problem);
+            if (cursor is null) return problem is null ? Refusal : new SnapshotPage.Failed(problem);
         }
         else if (!await MayServeAsync())
         {
-            return NoMajority; // the snapshots may still be read from another node
+            return Refusal; // the snapshots may still be read from another node
         }
         var began = clock.Time.GetTimestamp();
         var merge = new SnapshotMerge(replicas, clock, cursor.Cut, new(cursor.Nodes));
@@ -55,7 +55,7 @@ internal sealed class SnapshotReader(
     }
 
     public async Task<bool> MayServeAsync() =>
-        role.HasVote
+        refusals.NoVote is null
         && (replicas.ReachesMajority || await replicas.AwaitMajorityAsync(clock.Deadline));
 
     /// <summary>

@@ -19,7 +19,7 @@ internal static class SnapshotScenarios
         AnEntryThatArrivesDuringTheComparisonIsNotListedAlone, AnEntryThatArrivesBeforeTheCutIsNotListedAlone,
         AClearOfOneReplicaIsNotListedAlone, ALateListingGetsALaterCut, ListingsShareOnePauseOfContinuousWrites,
         APauseEndsWithoutItsCut, AnOpenTransactionIsLeftOutAndACommittedOneIsWhole, AnOverdueValueIsNotListed,
-        ASlowListingSurvivesTheLossOfANode, AnAbandonedListingExpires,
+        ASlowListingSurvivesTheLossOfANode, AnAbandonedListingExpires, ANodeWithoutAVoteSaysSo,
     }.ToDictionary(scenario => scenario.Method.Name);
 
     private static readonly ShellPlan Usual = TransactionScript.Plan;
@@ -160,6 +160,17 @@ internal static class SnapshotScenarios
         Expect(true, List(s, s.B, query, cursor)() is SnapshotPage.Failed, "the failure of the second page");
 
         (int, int) Kept() => (s.A.Host!.Replica.Snapshots.Count, s.B.Host!.Replica.Snapshots.Count);
+    }
+
+    /// <summary>A majority is up, so an error that blames the other nodes would mislead.</summary>
+    private static void ANodeWithoutAVoteSaysSo(TransactionScript s)
+    {
+        s.C.LoseDisk();
+        s.C.Start();
+        s.Pass(3000);
+        var refusal = new SnapshotPage.Unavailable("C is starting, or its disk has no vote: use another node.");
+        Expect(refusal, List(s, s.C)(), "the listing");
+        Expect(refusal, s.Do(s.C, host => host.Store.ReadSnapshotAsync("", null, 9, default).AsTask()), "the backup");
     }
 
     /// <summary>Gives replicas the next entry of X, with the value 2, as a proposer at C that then dies.</summary>
