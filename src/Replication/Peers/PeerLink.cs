@@ -256,7 +256,12 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
         var news = _reports.Announcements;
         var ping = new PolicyReport.SentPing(_time.GetTimestamp(), _stream?.Identity.ConfigurationEpoch ?? 0);
         var sentAt = Delays.Begin();
-        if (!Post(PeerRequest.Ping.Instance, new(OnPong), MaxWait)) Delays.End(sentAt);
+        if (!Post(PeerRequest.Ping.Instance, new(OnPong), MaxWait))
+        {
+            // Without room for a ping, the peer has earlier requests to answer. Otherwise its death would go unnoticed.
+            _silence.Asked();
+            Delays.End(sentAt);
+        }
 
         void OnPong(PeerReply reply)
         {

@@ -90,6 +90,44 @@ public sealed class PeerLinkTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_peer_that_falls_silent_is_noticed_although_the_queue_has_no_room_for_a_ping()
+    {
+        var (time, timing) = (new FakeTimeProvider(), Quick with { IdlePing = Quick.Ping });
+        await _link.DisposeAsync();
+        _link = new(
+            NodeId.Parse("B"), _address, new HttpPeerTransport(NodeId.Parse("B"), _address), new FakeLocalNode("A"),
+            timing, time, NullLogger.Instance);
+        await _server.StartAsync();
+        _link.Start(NewLoops());
+        await PassUntilAsync("the stream is open", () => _link.IsReachable);
+        _b.Holds = true;
+        var abandoned = new TaskCompletionSource<PeerReply>();
+        Assert.True(_link.TrySend(Pull(0), abandoned.SetResult, patience: TimeSpan.Zero));
+        await PassUntilAsync("the request is abandoned", () => abandoned.Task.IsCompleted && !_b.Held.IsEmpty);
+        await Poll.UntilAsync("all pings are answered", () => _link.Pending == 0);
+        _b.IsSilent = true;
+        await Poll.UntilAsync("the queue is full", () =>
+        {
+            for (var i = _link.Pending; i < Limits.PeerQueue; i++) _link.Send(Pull(1), _ => { });
+            return _link.Pending == Limits.PeerQueue;
+        });
+
+        // The late reply is a sign of life, but frees no place in the queue.
+        time.Advance(TimeSpan.FromMilliseconds(1));
+        _b.Held.First().Reply(new PeerReply.Changes([]));
+        await Poll.UntilAsync("the late reply arrives", () => _link.SilentFor == 0);
+        await PassUntilAsync("the silence is counted", () => _link.SilentFor > 0);
+        Assert.Equal(Limits.PeerQueue, _link.Pending);
+
+        Task PassUntilAsync(string what, Func<bool> holds) => Poll.UntilAsync(what, () =>
+        {
+            if (holds()) return true;
+            time.Advance(TimeSpan.FromMilliseconds(timing.Ping));
+            return false;
+        });
+    }
+
+    [Fact]
     public async Task A_stream_on_which_nothing_arrives_is_replaced_by_a_new_one()
     {
         await ConnectSuspiciouslyAsync();
