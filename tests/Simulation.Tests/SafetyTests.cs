@@ -9,7 +9,7 @@ public sealed class SafetyTests(Xunit.Abstractions.ITestOutputHelper output)
     [SkippableTheory]
     [MemberData(nameof(ThemeNames))]
     public void Every_promise_is_kept_in_each_theme(string? theme) =>
-        Search.OfProtocol().Run(theme, usually: 2, inLongRuns: 100);
+        Search.OfProtocol().Run(theme, usually: 2, inLongRuns: 500);
 
     [SkippableTheory, Tier(2)]
     [InlineData("handovers", 10), InlineData("ring-clears", 10)]
