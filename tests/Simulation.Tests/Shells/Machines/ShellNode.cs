@@ -140,12 +140,17 @@ internal sealed class ShellNode
         Slew(-milliseconds);
     }
 
-    /// <summary>The effect of a failed disk: the node ends immediately.</summary>
+    /// <summary>
+    /// The node ends immediately, as after a failed sync. So does an empty node if another empty one greets it with the
+    /// cluster file from before an edit (docs/internals/formation.md).
+    /// </summary>
     private void Died(Process process, Exception why)
     {
         if (process.IsOver) return;
         _world.Note(null, $"{Id} ends itself: {why.Message}");
-        if (why is not IOException { Message: "The simulated sync failed." })
+        var hasMetOldFile = !Unlisted.IsEmpty && Disk.Content.Configuration is null
+            && why.Message.EndsWith("give all of them the same list of nodes", StringComparison.Ordinal);
+        if (!hasMetOldFile && why is not IOException { Message: "The simulated sync failed." })
             _world.Fail(new Violation(null, $"{Id} ended itself: {why}"));
         _world.Loop.After(0, () =>
         {
