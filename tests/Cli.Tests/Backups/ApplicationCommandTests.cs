@@ -60,6 +60,17 @@ public class ApplicationCommandTests
     }
 
     [Fact]
+    public async Task A_restore_of_one_application_counts_only_its_keys()
+    {
+        await using var cluster = await FilledAsync();
+        string[] restore = ["restore", cluster.PathOf("backup"), "--application", "bank", "--as"];
+        await cluster.RunAsync("backup", cluster.PathOf("backup"));
+        Assert.Contains("Restored 1 of 1 key.", $"{(await cluster.RunAsync([.. restore, "first"])).Error}");
+        var json = await cluster.RunAsync([.. restore, "second", "--json"]);
+        Assert.Contains("\"keys\":1,\"restored\":1,", $"{json.Out}");
+    }
+
+    [Fact]
     public async Task A_mistyped_application_is_reported_by_backup_export_and_dry_run()
     {
         await using var cluster = await FilledAsync();

@@ -15,6 +15,9 @@ internal sealed record BackupContents(BackupHeader Header, long Expired, long Se
     /// <summary>About what an entry takes in memory besides its value.</summary>
     private const int EntryBytes = 256;
 
+    /// <summary>The number of keys in the file or, if only one application is restored, in that application.</summary>
+    public long Keys { get; private init; }
+
     public bool HasSequences { get; private init; }
 
     /// <summary>
@@ -31,7 +34,7 @@ internal sealed record BackupContents(BackupHeader Header, long Expired, long Se
         BackupReader reader, string? application, RestoredPart? part, DateTimeOffset now,
         CancellationToken cancellation)
     {
-        var (expired, selected, limit) = (0L, 0L, now.ToUnixTimeMilliseconds());
+        var (keys, expired, selected, limit) = (0L, 0L, 0L, now.ToUnixTimeMilliseconds());
         var (names, hasSequences) = (new SortedSet<string>(StringComparer.Ordinal), false);
         var (kept, room) = (part is null ? null : new List<BackupItem.Entry>(), KeptBytes);
         foreach (var entry in reader.Entries())
@@ -47,11 +50,18 @@ internal sealed record BackupContents(BackupHeader Header, long Expired, long Se
                 if ((room -= EntryBytes + entry.Value.Bytes.Length) < 0) kept = null;
             }
             if (entry.IsDeleted) continue;
+            var isCovered = application is null || application == owner;
+            if (isCovered) keys++;
             if (entry.ExpiresAt != 0 && entry.ExpiresAt <= limit) expired++;
-            else if ((application ?? owner) == owner && !entry.IsTransient && !entry.IsLockClaim) selected++;
+            else if (isCovered && !entry.IsTransient && !entry.IsLockClaim) selected++;
         }
         if (application is null || names.Contains(application))
-            return new(reader.Header, expired, selected, [.. names]) { HasSequences = hasSequences, Kept = kept };
+            return new(reader.Header, expired, selected, [.. names])
+            {
+                Keys = keys,
+                HasSequences = hasSequences,
+                Kept = kept,
+            };
         throw CliException.Usage(
             $"'{reader.Name}' has no keys of the application {application}. "
             + (names.Count == 0 ? "It has no applications." : $"It has: {string.Join(", ", names)}."));

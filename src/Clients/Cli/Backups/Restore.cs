@@ -223,7 +223,7 @@ internal sealed class Restore(
     private async Task CopyAsync(UnfinishedRestore restore, CancellationToken cancellation)
     {
         await RestorePoliciesAsync(restore.LeftOut, cancellation);
-        await using var bar = new BulkProgress(terminal, "restore", reader.Header.Totals.Keys);
+        await using var bar = new BulkProgress(terminal, "restore", options.Contents.Keys);
         if (terminal.ErrorIsTerminal) bar.Every(null, () => (_done.Entries, _done.Entries));
         await SendAllAsync(restore.LeftOut, cancellation);
     }
@@ -304,6 +304,7 @@ internal sealed class Restore(
         foreach (var entry in Entries())
         {
             var owner = Applications.NameOf(entry.Key);
+            if (Named is not null && owner != options.Application) continue;
             var isWanted = IsWanted(entry, owner, leftOut);
             if (isWanted && (owner, StageOf(entry)) != kind && wanted.Count > 0) yield return End();
             if (!entry.IsDeleted) entries++;
@@ -330,7 +331,6 @@ internal sealed class Restore(
     /// </summary>
     private bool IsWanted(BackupItem.Entry entry, string? application, IReadOnlyList<string> leftOut)
     {
-        if (Named is not null && application != options.Application) return false;
         if (!_reservesLocks && entry.IsLockClaim)
         {
             _skippedLocks++;
@@ -395,7 +395,7 @@ internal sealed class Restore(
 
     private CliException Stopped(int code, string why) => new(
         code,
-        $"{why}, after {_done.Entries:N0} of {Print.Count(reader.Header.Totals.Keys, "key")}. Run the same command "
+        $"{why}, after {_done.Entries:N0} of {Print.Count(options.Contents.Keys, "key")}. Run the same command "
         + $"again to resume, or 'kv restore --abandon{(Named is null ? "" : $" --application {Named}")}' to give up.");
 
     private void Report(RestoreCounts done)
@@ -416,7 +416,7 @@ internal sealed class Restore(
             Print.Json(terminal.Out, writer =>
             {
                 writer.WriteString("file", _file);
-                writer.WriteNumber("keys", reader.Header.Totals.Keys);
+                writer.WriteNumber("keys", options.Contents.Keys);
                 writer.WriteNumber("restored", done.Restored);
                 writer.WriteNumber("existing", done.Existing);
                 writer.WriteNumber("expired", done.Expired);
@@ -424,7 +424,7 @@ internal sealed class Restore(
             });
             return;
         }
-        terminal.Error.WriteLine($"Restored {done.Restored:N0} of {Print.Count(reader.Header.Totals.Keys, "key")}.");
+        terminal.Error.WriteLine($"Restored {done.Restored:N0} of {Print.Count(options.Contents.Keys, "key")}.");
         if (locks > 0)
             terminal.Error.WriteLine(
                 $"{locks:N0} belonged to holders and waiters of locks, and {(locks == 1 ? "was" : "were")} left out."
