@@ -258,7 +258,7 @@ internal sealed class PeerLink : IReplicaLink, IStreamUser, IAsyncDisposable
         var sentAt = Delays.Begin();
         if (!Post(PeerRequest.Ping.Instance, new(OnPong), MaxWait))
         {
-            // Without room for a ping, the peer has earlier requests to answer. Otherwise its death would go unnoticed.
+            // Starts the failure detector, as a sent ping does: with a full queue, the peer already owes replies.
             _silence.Asked();
             Delays.End(sentAt);
         }
