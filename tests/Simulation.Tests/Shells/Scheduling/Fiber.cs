@@ -10,8 +10,8 @@ internal sealed class Fiber(Loop loop, Process process)
 
     // They block without spinning. Both threads share one processor, so a waiter that spins only delays the other, and
     // one that yields gives a whole time slice to another process.
-    private readonly AutoResetEvent _go = new(false);
-    private readonly AutoResetEvent _back = new(false);
+    private readonly Signal _go = new();
+    private readonly Signal _back = new();
     private Thread? _thread;
     private bool _isStarted;
     private bool _isKilled;
@@ -39,7 +39,7 @@ internal sealed class Fiber(Loop loop, Process process)
     public void Yield()
     {
         _back.Set();
-        _go.WaitOne();
+        _go.Wait();
         if (_isKilled) throw new IOException("The process was killed.");
     }
 
@@ -50,7 +50,7 @@ internal sealed class Fiber(Loop loop, Process process)
         var mine = loop.Thread;
         loop.Thread = _thread!.ManagedThreadId;
         _go.Set();
-        _back.WaitOne();
+        _back.Wait();
         loop.Thread = mine;
     }
 
@@ -64,7 +64,7 @@ internal sealed class Fiber(Loop loop, Process process)
     {
         SynchronizationContext.SetSynchronizationContext(process);
         using var processor = loop.Processor?.Join();
-        _go.WaitOne();
+        _go.Wait();
         try
         {
             if (!_isKilled) run();
