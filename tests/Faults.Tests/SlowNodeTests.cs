@@ -11,7 +11,7 @@ public sealed class SlowNodeTests
 {
     private const int Keys = 40;
 
-    [NetworkFact]
+    [LongNetworkFact]
     public Task A_node_behind_a_congested_link_gives_up_its_keys() =>
         OnSlowLinksAsync(inbound: new() { BytesPerSecond = 200_000 }, outbound: default, valueBytes: 50_000);
 

@@ -11,7 +11,7 @@ public sealed class BusyCounterTests(ITestOutputHelper output)
 {
     private const int CallerCount = 64;
 
-    [UnixFact, Tier(2)]
+    [UnixFact, Tier(3)]
     public Task The_count_is_exact_and_every_outcome_known_through_a_few_pauses_and_kills() => RunAsync(2, every: 100);
 
     [LongFact]

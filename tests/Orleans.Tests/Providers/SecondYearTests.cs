@@ -56,7 +56,7 @@ public sealed class SecondYearTests(ITestOutputHelper output) : IAsyncLifetime
         await _cluster.DisposeAsync();
     }
 
-    [UnixFact]
+    [UnixFact, Tier(3)]
     public async Task No_client_fails_while_certificates_the_CA_and_a_token_are_replaced_and_the_nodes_restart()
     {
         Watch(); // with the certificate of a node

@@ -47,7 +47,7 @@ public sealed class ConsoleOutageTests(ITestOutputHelper output) : ClusterTest(o
             """);
     }
 
-    [ChromiumFact("nginx")]
+    [ChromiumFact("nginx"), Tier(3)]
     public async Task Behind_a_proxy_one_node_that_hangs_is_not_taken_for_another_or_for_all()
     {
         var cluster = NewCluster(hasSilos: false, timing: DefaultTiming);

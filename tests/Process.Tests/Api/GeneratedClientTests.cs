@@ -33,7 +33,7 @@ public sealed class GeneratedClientTests : IAsyncLifetime
 
     public Task DisposeAsync() => _secured.DisposeAsync();
 
-    [Fact]
+    [LongFact]
     public async Task Every_operation_works()
     {
         using var folder = new TempFolder();

@@ -10,7 +10,7 @@ namespace OrleansKv.Processes;
 [Tier(2)]
 public sealed class WatchTests(SharedCluster shared, ITestOutputHelper output) : ClusterTest(output)
 {
-    [Fact]
+    [LongFact]
     public Task Fifty_watchers_receive_every_final_revision_in_spite_of_kills() =>
         AccountAsync(watchers: 50, seed: 2);
 

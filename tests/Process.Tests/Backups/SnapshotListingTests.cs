@@ -17,7 +17,7 @@ public sealed class SnapshotListingTests(BareCluster shared, ITestOutputHelper o
 
     private int _transfers;
 
-    [Fact]
+    [LongFact]
     public async Task Sums_stay_right_during_transfers_while_a_node_is_killed_is_down_and_returns()
     {
         var cluster = await WholeAsync(shared);

@@ -121,7 +121,7 @@ public sealed class DoctorTests(ITestOutputHelper output) : ClusterTest(output)
         await cluster.DiagnoseAsync("error: The nodes belong to different clusters: A, B to ", "; C to ");
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_node_that_is_catching_up_or_whose_new_disk_is_being_filled_is_found()
     {
         var cluster = NewCluster(hasSilos: false, timing: DefaultTiming);

@@ -42,7 +42,7 @@ public sealed class OverloadTests(OverloadTests.SmallCluster shared, ITestOutput
         Assert.Equal(1, busy.Connections);
     }
 
-    [Fact]
+    [LongFact]
     public async Task Watchers_that_never_read_hold_little_memory_and_are_cut_off()
     {
         var node = (await WholeAsync(shared)).A;

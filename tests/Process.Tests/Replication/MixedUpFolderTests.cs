@@ -15,7 +15,7 @@ public sealed class MixedUpFolderTests(ITestOutputHelper output) : ClusterTest(o
     private const int IsolatedSeconds = 5;
 
     [Theory]
-    [InlineData("AB"), InlineData("ABC")]
+    [InlineData("AB"), LongData("ABC")]
     public async Task One_start_on_the_disk_of_a_test_cluster_costs_no_real_disk_its_vote(string names)
     {
         var (cluster, test) = (ClusterOf(names), ClusterOf(names));

@@ -40,7 +40,7 @@ public sealed class OldDiskTests(ITestOutputHelper output) : ClusterTest(output)
         (await b.Client.PutAsync("after", "1")).MustBe(201);
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_copy_that_was_cleared_in_a_test_cluster_changes_no_voter()
     {
         var (cluster, test) = (NewCluster(hasSilos: false), NewCluster(hasSilos: false));

@@ -32,7 +32,7 @@ public sealed class StrandedTests(ITestOutputHelper output) : IAsyncLifetime
         await Cluster.DisposeAsync();
     }
 
-    [Fact]
+    [LongFact]
     public async Task Stranded_writes_change_no_key_that_was_written_or_settled_since()
     {
         Cluster = new(timing: Timing);

@@ -39,7 +39,7 @@ public sealed class VerificationTests(ITestOutputHelper output) : ClusterTest(ou
         await clients.StopAsync();
     }
 
-    [Fact]
+    [LongFact]
     public async Task Whole_replicas_never_differ_whatever_clients_write_and_while_a_node_catches_up()
     {
         var cluster = NewCluster();

@@ -19,7 +19,7 @@ public sealed class CrashPointTests(ITestOutputHelper output)
     [ProgramFact("strace")]
     public Task No_crash_point_loses_a_commit_or_the_vote() => CheckAsync(recyclesLogs: false);
 
-    [ProgramFact("strace")]
+    [ProgramFact("strace"), Tier(3)]
     public Task No_crash_point_of_a_release_that_recycled_its_logs_does() => CheckAsync(recyclesLogs: true);
 
     /// <summary>The child: the entry point of this assembly calls it.</summary>
