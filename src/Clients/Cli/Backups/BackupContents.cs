@@ -34,7 +34,8 @@ internal sealed record BackupContents(BackupHeader Header, long Expired, long Se
         BackupReader reader, string? application, RestoredPart? part, DateTimeOffset now,
         CancellationToken cancellation)
     {
-        var (keys, expired, selected, limit) = (0L, 0L, 0L, now.ToUnixTimeMilliseconds());
+        long keys = 0, expired = 0, selected = 0;
+        var limit = now.ToUnixTimeMilliseconds();
         var (names, hasSequences) = (new SortedSet<string>(StringComparer.Ordinal), false);
         var (kept, room) = (part is null ? null : new List<BackupItem.Entry>(), KeptBytes);
         foreach (var entry in reader.Entries())
